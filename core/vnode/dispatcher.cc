@@ -27,14 +27,15 @@ void Dispatcher::finish_event() {
 // Components only queue the tasks that they start, which keeps the calls between them acyclic.
 void Dispatcher::run_queued_tasks() {
   while (vnode.tasks.has_runnable_tasks() || features_.replication.has_queued_tasks()) {
-    while (Box<KeyTask> task = vnode.tasks.next_key_task()) run_key_tasks(*task, nullptr);
+    while (Box<KeyTask> task = vnode.tasks.next_key_task())
+      run_key_tasks(*task, /*read_result=*/nullptr);
     delta_sender().run_queued_tasks();
   }
 }
 
 void Dispatcher::on_mutation(KeyMutation&& mutation) {
   KeyTask task = Writer::make_task(std::move(mutation));
-  run_key_tasks(task, nullptr);
+  run_key_tasks(task, /*read_result=*/nullptr);
 }
 
 void Dispatcher::run_key_tasks(KeyTask& task, ReadResult* read_result) {
@@ -42,7 +43,8 @@ void Dispatcher::run_key_tasks(KeyTask& task, ReadResult* read_result) {
   while (status == TaskStatus::kFinished) {
     std::optional<KeyTask> next = vnode.tasks.end(task);
     if (!next) return;
-    // Sweeps and strips do not keep their loaded entries up to date.
+    // The next task may reuse the loaded entries, except after a garbage collection task, which
+    // does not keep them up to date.
     const bool is_current = std::holds_alternative<MutateTask>(task.action) ||
                             std::holds_alternative<MergeTask>(task.action);
     KeyLoadState previous = std::move(task.load);
@@ -89,7 +91,8 @@ void Dispatcher::on_read_complete(OpId op, ReadResult& result) {
   }
 }
 
-// Nothing that depends on a commit group leaves the vnode before this call (D1).
+// A commit group is one write batch with the replies and messages that depend on it. None of them
+// leaves the vnode before this call (D1).
 void Dispatcher::on_durable(CommitGroup& group) {
   GroupCommitter(*this).record_durable(group);
   for (Waiter& waiter : group.waiters) writer().send_reply(std::move(waiter));
@@ -108,12 +111,13 @@ void Dispatcher::on_durable(CommitGroup& group) {
   }
   if (group.resumes_scans) collector().continue_fast_scans();
   for (KeyTask& task : group.next_tasks) vnode.tasks.start(std::move(task));
-  for (KeyTask& task : group.suspended_tasks) run_key_tasks(task, nullptr);
+  for (KeyTask& task : group.suspended_tasks) run_key_tasks(task, /*read_result=*/nullptr);
 }
 
 // ---- messages from other owners
 
 void Dispatcher::on_peer_message(const pb::PeerMessage& message) {
+  // A corrupt vnode only refuses snapshot requests, so that the requester need not wait.
   if (vnode.is_corrupt()) {
     if (message.has_snapshot_pull())
       snapshot_sender().reject(message.snapshot_pull(), message.from_node());
@@ -144,10 +148,10 @@ void Dispatcher::on_peer_message(const pb::PeerMessage& message) {
 }
 
 void Dispatcher::on_updates(const pb::PeerMessage& message, const crdt::ReplicaId& from) {
-  // An empty vnode accepts no data before it has the fence (D8), and a draining one accepts only
-  // the snapshot that it needs for its handoff. Gossip resends dropped data where needed.
-  // Unless free space is critical, a replica accepts everything: otherwise the stable time would
-  // stall, and no owner could delete data to free space.
+  // An empty vnode accepts no data before it has the fence (D8), and a former owner accepts only
+  // the snapshot that it needs for its handoff. Gossip resends dropped data where needed. Unless
+  // free space is critical, a replica accepts everything: garbage collection waits until all owners
+  // have merged a deletion (D10), so otherwise no owner could free space.
   const bool is_awaited_part = features_.snapshot.is_fetching() && message.has_snapshot_part();
   if (!vnode.status.is_activated || !(vnode.roles.is_serving() || is_awaited_part) ||
       turn.env.disk.free_space() == FreeSpace::kCritical)
@@ -159,7 +163,8 @@ void Dispatcher::on_updates(const pb::PeerMessage& message, const crdt::ReplicaI
   } else if (message.has_gossip()) {
     const pb::Updates& updates = message.gossip();
     catch_up().record_batch(from.node, updates);
-    merger().receive(updates, from, message.partition_version(), true);
+    merger().receive(updates, from, message.partition_version(), /*is_background=*/true);
+    // `unlogged` means that this vnode lacks mutations that are no longer in the sender's log.
     if (!updates.unlogged()) return;
     run_queued_tasks();  // merge first, so that these dots do not trigger a snapshot
     snapshot_receiver().maybe_fetch(from.node);
@@ -179,7 +184,8 @@ void Dispatcher::on_announcement(const pb::PeerMessage& message, const crdt::Rep
 }
 
 void Dispatcher::on_heartbeat(NodeNumber from, const VnodeHeartbeat& digest, uint64_t epoch) {
-  if (announcer().try_apply_heartbeat(from, digest, epoch)) on_peer_update(from, false, {});
+  if (announcer().try_apply_heartbeat(from, digest, epoch))
+    on_peer_update(from, /*is_first=*/false, /*active_replicas=*/{});
 }
 
 void Dispatcher::on_peer_update(NodeNumber from, bool is_first,
@@ -187,6 +193,8 @@ void Dispatcher::on_peer_update(NodeNumber from, bool is_first,
   if (!vnode.status.is_activated) return;
   delta_sender().record_convergence();
   gossip().maybe_begin_round(from, active_replicas);
+  // Sealing closes the gaps that lost mutations left in the vnode clock (D9), which makes the
+  // causality metadata of more entries redundant (D6).
   if (StabilityTracker(*this).try_seal_retired_replicas()) collector().begin_strips();
   catch_up().maybe_queue(from, is_first);
   catch_up().advance();

@@ -1,6 +1,11 @@
 // Passes each event of a vnode to the features that it concerns, and runs the tasks that they
 // start. This is the only code that connects all features: it gives each component the state of its
 // own feature, and the few facts that it needs about the others.
+//
+// Owners exchange *announcements*, which list the mutations that they have, and a *fence*, the
+// latest replica ID of each node. An owner that lacks mutations receives them by *gossip*
+// (anti-entropy), requests them in batches (*catch-up*), or fetches a full copy (*snapshot*).
+// Rules such as D1 are in docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/gc/garbage_collector.h"
@@ -76,7 +81,7 @@ class Dispatcher : Component {
   }
 
   // Whether this owner may lack many writes, because it is still fetching missed mutations or has
-  // received no announcement since it started (D18 in docs/internals/replication.md).
+  // received no announcement since it started (D18).
   bool is_stale() const {
     return features_.replication.is_catching_up() ||
            (vnode.peers.empty() && !vnode.roles.peers.empty());
@@ -91,7 +96,8 @@ class Dispatcher : Component {
 
   void on_announcement(const pb::PeerMessage& message, const crdt::ReplicaId& from);
   void on_updates(const pb::PeerMessage& message, const crdt::ReplicaId& from);
-  // Runs the work that depends on a peer's state. See Announcer::PeerUpdate for the arguments.
+  // Runs the work that depends on a peer's state. The last two arguments are those of
+  // Announcer::PeerUpdate, and only guide the repair of missing mutations.
   void on_peer_update(NodeNumber from, bool is_first,
                       const std::vector<crdt::ReplicaId>& active_replicas);
 

@@ -24,6 +24,7 @@ void Handoff::try_activate(const PeerView& view) {
       return;
     latest = std::max(latest, peer->hlc);
   }
+  // No owner has data, as in a new cluster, so this empty vnode is already a full copy.
   if (!vnode.clock.empty()) return;
   activate(latest);
   ReplicaStatus& status = mutable_status();
@@ -84,6 +85,8 @@ void Handoff::advance() {
     mutable_status().is_complete = true;
   }
   if (vnode.needs_snapshot_to_drain()) return fetch_snapshot();
+  // C19: a pending (future) owner is caught up once it has the data of a quorum of the current
+  // owners. `move_epoch` identifies the move, and is 0 if there is none.
   const bool caught_up = vnode.roles.move_epoch == 0 || !vnode.roles.is_pending_owner ||
                          vnode.lifecycle.is_caught_up(vnode.roles.move_epoch);
   if (vnode.status.can_serve_reads && caught_up) return maybe_drop();
@@ -100,7 +103,6 @@ void Handoff::advance() {
   maybe_drop();
 }
 
-// An incomplete former owner must fetch a snapshot before it can hand off its data.
 void Handoff::fetch_snapshot() {
   for (const NodeNumber node : vnode.roles.receivers) {
     const PeerView* view = vnode.peers.find_current(node, vnode.peer_context(turn.configuration));
@@ -111,6 +113,7 @@ void Handoff::fetch_snapshot() {
 // Whether every receiver has announced, under the current partition version, that it durably has
 // all local data.
 bool Handoff::is_handed_off() const {
+  // Voids are the dots of lost mutations (D9), which no receiver needs.
   const crdt::VnodeClock local = vnode.durable.clock_without_voids();
   const std::vector<NodeNumber>& receivers = vnode.roles.receivers;
   return !receivers.empty() &&

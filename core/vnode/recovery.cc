@@ -1,5 +1,5 @@
 // A write that was durable but not yet replicated needs no recovery. It is in the clock that the
-// vnode announces next, and gossip sends it to the owners that lack it.
+// vnode announces next, and gossip (anti-entropy) sends it to the owners that lack it.
 #include "core/vnode/recovery.h"
 
 #include "core/env/vnode_knobs.h"
@@ -18,6 +18,9 @@ absl::Status Recovery::recover(const StoredVnode& stored_vnode) {
   vnode.durable.clock = vnode.clock;
   vnode.durable.status = vnode.status;
   vnode.durable.hlc = vnode.time.last();
+  // A restarted vnode has a new replica ID. Recording it in the fence, the table of each node's
+  // latest ID, retires the earlier ones (D8). Without peers, none of their mutations can still
+  // arrive, so they are sealed (declared final) at once (D9).
   vnode.status.fence.raise(vnode.self);
   if (vnode.is_sole_owner())
     vnode.status.seals.mark_all_sealed(vnode.status.fence, turn.configuration);
@@ -58,7 +61,7 @@ absl::Status Recovery::recover_unstripped_index() {
       if (!decoded.ok()) return decoded;
       vnode.unstripped_entries.update(name, entry.context,
                                       turn.env.knobs.vnode.max_unstripped_bytes());
-      page.begin = row.key + '\0';
+      page.begin = row.key + '\0';  // the smallest key after this row
     }
     has_more = rows.more && !rows.records.empty();
   }

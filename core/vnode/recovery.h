@@ -1,4 +1,6 @@
-// Recovers a vnode's state from disk at startup.
+// Recovers a vnode's state from disk at startup: its vnode clock (the set of merged mutations), its
+// status, and its in-memory indexes.
+// Rules such as D6 are in docs/internals/replication.md.
 #pragma once
 
 #include "absl/status/status.h"
@@ -18,7 +20,11 @@ class Recovery : Component {
   absl::Status recover(const StoredVnode& stored_vnode);
 
  private:
+  // Rebuilds the index of *unstripped* entries, which still store causality metadata (a context)
+  // that garbage collection removes once the vnode clock implies it (D6).
   absl::Status recover_unstripped_index();
+  // Counts the purges (removals of expired data) in the replication log. If there are none, writes
+  // need not search the log for them (D12).
   absl::Status recover_log();
   ReadResult read_table(Table table) const;
 };

@@ -44,6 +44,7 @@ void Vnode::step(const pb::PeerMessage& message, Turn& turn) {
 }
 
 void Vnode::step(DiskEvent event, Turn& turn) {
+  // Ignores the completions of an earlier vnode of this placement.
   if (!state_.tasks.owns(event.op)) return;
   run_event(turn, [&](Dispatcher& events) { events.on_disk_event(std::move(event)); });
 }
@@ -57,6 +58,7 @@ ReceiverState Vnode::state_for(const pb::PeerMessage& message,
     const crdt::ReplicaId from = from_pb(message.from_replica());
     if (from.node != message.from_node()) return ReceiverState::kIllFormed;
     if (!contains(roles().peers, from.node)) return ReceiverState::kUnrelatedSender;
+    // A sender is retired if it has restarted or left the cluster since it sent the message (D8).
     if (is_retired(from, state_.status.fence, configuration)) return ReceiverState::kRetiredSender;
   }
   if (state_.is_superseded()) return ReceiverState::kSuperseded;
@@ -77,7 +79,7 @@ void Vnode::tick(Turn& turn) {
 }
 
 void Vnode::scrub(Turn& turn) {
-  if (!state_.is_erased()) dispatcher(turn).scrubber().begin(true);
+  if (!state_.is_erased()) dispatcher(turn).scrubber().begin(/*is_urgent=*/true);
 }
 
 void Vnode::announce_to_all(Turn& turn) { dispatcher(turn).announcer().announce_to_all(); }
@@ -111,6 +113,8 @@ bool Vnode::needs_poll() const {
          is_fetching_snapshot() || features_.snapshot.is_sending() || has_backlog();
 }
 
+// The log has a record for each merged mutation that was not trimmed yet. Lost mutations (voids)
+// have none, and a sole owner keeps no log (D15).
 uint64_t Vnode::dot_log_records() const {
   if (state_.is_sole_owner()) return 0;
   return state_.durable.clock_without_voids().count_missing(

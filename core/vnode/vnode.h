@@ -15,7 +15,7 @@
 //
 //   write/        executes clients' mutations
 //   read/         serves reads and key listings
-//   replication/  exchanges deltas, announcements and gossip with the other owners, and merges them
+//   replication/  exchanges deltas, announcements and gossip (repairs) with the other owners
 //   snapshot/     transfers a full copy where gossip is insufficient
 //   gc/           deletes data that no owner needs any more
 //   scrub/        compares entry hashes with other owners

@@ -1,5 +1,5 @@
-// An entry is always written together with its rows in the due and unstripped indexes, and a dot
-// together with its log record.
+// An entry is always written together with its rows in the garbage collection queue and the index
+// of unstripped entries, and a dot together with its log record.
 #include "core/vnode/common/change_writer.h"
 
 #include <algorithm>
@@ -35,7 +35,7 @@ LoggedDot ChangeWriter::commit(const KeyTask& task, const types::DataType& type,
   for (const types::EntryChange& change : edit.changes) {
     if (!change.is_local) logged_dot.subkeys.push_back(change.subkey);
   }
-  ++group.unlogged_dots;
+  ++group.unlogged_dots;  // write_log() decrements it, and it must be 0 at the commit
   write_log(task, logged_dot);
   return logged_dot;
 }
@@ -53,6 +53,8 @@ void ChangeWriter::store(const KeyTask& task, const types::DataType& type,
   static const SharedEntry kAbsent = std::make_shared<const Entry>();
   for (const types::EntryChange& change : edit.changes) {
     const SharedEntry& entry = change.after ? change.after : kAbsent;
+    // An attached entry is unchanged, and is only replicated with the others. A local entry is
+    // derived by each owner, and is never replicated.
     if (!change.is_attached()) {
       write_entry(task, type, change, entry);
     } else if (!vnode.is_sole_owner() && !change.is_local) {
@@ -60,6 +62,7 @@ void ChangeWriter::store(const KeyTask& task, const types::DataType& type,
           Change{task.bucket, task.hash, task.key, change.subkey, entry});
     }
   }
+  // A Redis key is queued as a whole, under the name of its summary entry.
   if (edit.old_due_time != edit.new_due_time) {
     move_gc_queue_row(entry_name(task.bucket, task.key, crdt::kSummarySubkey), edit.old_due_time,
                       edit.new_due_time);
@@ -107,6 +110,8 @@ void ChangeWriter::move_gc_queue_row(const std::string& name, std::optional<Hlc>
   if (before) open_group().batch.erase(column_family(), row(*before));
   if (!after) return;
   open_group().batch.put(column_family(), row(*after), {});
+  // The entry is already due, and waits only for the stable time: the time up to which all writes
+  // are merged (D10). Idle owners advance it only on request.
   if (*after <= vnode.time.last()) vnode.stable_time.request(*after);
 }
 
@@ -119,14 +124,14 @@ void ChangeWriter::register_bucket(BucketId bucket) {
   buckets.insert(buckets.begin() + index, bucket);
 }
 
-// Updates the index of unstripped entries, in memory and on disk.
 void ChangeWriter::index_unstripped(const std::string& name, const Entry* old_entry,
                                     const Entry& new_entry) {
   const bool was_indexed =
       (old_entry && !old_entry->context.empty()) || vnode.unstripped_entries.contains(name);
   if (!was_indexed && new_entry.context.empty()) return;
-  // The scan for spilled entries starts when the durable base covers their contexts. That implies
-  // that their rows are durable only if the base does not cover them yet.
+  // If the index in memory is full, an entry is *spilled*: listed only on disk. The scan for
+  // spilled entries starts when the durable base covers their contexts. That implies that their
+  // rows are durable only if the base does not cover them yet.
   const bool may_spill = !vnode.clock.base().covers(new_entry.context);
   vnode.unstripped_entries.update(
       name, new_entry.context,
@@ -148,7 +153,7 @@ void ChangeWriter::add_remote_dot(const Dot& dot) {
   vnode.clock.add(dot);
 }
 
-// A void dot is logged too, so that it can be forwarded to a peer that lacks it (D15).
+// The dot is logged as void, so that it can be forwarded to a peer that lacks it (D15).
 void ChangeWriter::add_noop_dot(const Dot& dot) {
   if (vnode.clock.contains(dot)) return;
   add_remote_dot(dot);
@@ -159,10 +164,12 @@ void ChangeWriter::write_log(const KeyTask& task, const LoggedDot& logged_dot) {
   CommitGroup& group = open_group();
   vnode.log.write(task.bucket, task.key, logged_dot, column_family(), group);
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  // Tasks on keys that can expire search the log, so has_uncommitted_log() must find this record.
   if (!bucket || !(bucket->has_expiry_entries() || bucket->is_redis())) return;
-  const bool data = std::any_of(logged_dot.subkeys.begin(), logged_dot.subkeys.end(),
-                                [](const auto& subkey) { return subkey != crdt::meta_subkey(); });
-  group.logged_keys.push_back({task.bucket, task.key, data, logged_dot.is_purge});
+  const bool affects_data =
+      std::any_of(logged_dot.subkeys.begin(), logged_dot.subkeys.end(),
+                  [](const auto& subkey) { return subkey != crdt::meta_subkey(); });
+  group.logged_keys.push_back({task.bucket, task.key, affects_data, logged_dot.is_purge});
 }
 
 bool ChangeWriter::has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const {

@@ -1,7 +1,7 @@
 // Adds changes to a vnode's current write batch, and keeps the indexes consistent with them. Each
 // mutation is identified by a *dot*. The dot is added to the vnode clock, the set of all merged
 // dots, and to the replication log, which records the entries that the mutation changed.
-// Labels such as D17 refer to rules in docs/internals/replication.md.
+// Rules such as D17 are in docs/internals/replication.md, and those such as C22 in membership.md.
 #pragma once
 
 #include <optional>
@@ -27,7 +27,9 @@ class ChangeWriter : Component {
   [[nodiscard]] LoggedDot commit(const KeyTask& task, const types::DataType& type,
                                  const types::Edit& edit, const types::Stamp& stamp,
                                  std::optional<KeyedResult> result = std::nullopt);
-  // Sends a committed mutation to the other owners once it is durable. See Delta for the arguments.
+  // Sends a committed mutation to the other owners once it is durable. They acknowledge it to the
+  // coordinator in `ack_request`. `needs_dependencies` adds the earlier mutations of the key that
+  // they must merge with it (D3).
   void replicate(const KeyTask& task, LoggedDot&& logged_dot,
                  const std::optional<AckRequest>& ack_request = std::nullopt,
                  bool needs_dependencies = false);
@@ -51,8 +53,10 @@ class ChangeWriter : Component {
   // Reschedules an entry in the garbage collection queue. A time of nullopt means "not queued".
   void move_gc_queue_row(const std::string& name, std::optional<Hlc> before,
                          std::optional<Hlc> after);
+  // Records that the vnode has data of the bucket, so that it is erased if the bucket is dropped.
   void register_bucket(BucketId bucket);
-  // Updates the index of the entries that still store a causal context.
+  // Updates the index of *unstripped* entries: those that still store a causal context, the dots
+  // that they have seen beyond the gap-free prefix (*base*) of the vnode clock (D6).
   void index_unstripped(const std::string& name, const crdt::Entry* old_entry,
                         const crdt::Entry& new_entry);
 };

@@ -10,6 +10,7 @@
 
 namespace vordb::vnode {
 
+// Family 0 holds metadata. The partitions are spread over the others.
 Family Component::column_family() const {
   return Family(1 + vnode.id.partition % turn.options.column_families);
 }
@@ -47,7 +48,8 @@ SharedEntry Component::decode(const Record& record, absl::Status* status) {
   auto entry = std::make_shared<crdt::Entry>();
   const absl::Status decoded = decode_entry(record.key, record.value, entry.get());
   if (decoded.ok()) {
-    // Only on a disk that has lost its HLC upper bound (D2).
+    // The HLC restarts above a persisted bound on all stored timestamps (D2), so it is behind an
+    // entry only if the disk has lost that bound.
     if (const Hlc stored = entry->highest_hlc(); stored > vnode.time.last()) [[unlikely]]
       vnode.time.observe(stored, turn.env.clock.now());
     return entry;
@@ -90,6 +92,8 @@ void Component::send(std::span<const NodeNumber> to, pb::PeerMessage& message) {
   message.set_cluster(turn.configuration.cluster_hash());
   message.set_epoch(vnode.roles.epoch);
   message.set_partition_version(vnode.roles.partition_version);
+  // The short wire form replaces repeated replica IDs with back references. A message that has them
+  // was sent before, and already names its sender. Older peers need the full form.
   if (!message.has_back_refs()) to_pb(vnode.self, message.mutable_from_replica());
   const auto form_for = [&](NodeNumber node) { return wire_form(turn.configuration, node); };
   const auto is_short = [&](NodeNumber node) { return form_for(node) == WireForm::kShort; };

@@ -1,7 +1,8 @@
 // The base class of a vnode's components (listed in vnode.h). A component is created on the stack
 // for one call. It refers to the vnode's SharedState, to the current Turn (one event loop
 // iteration) and, if its feature has private state, to that state. The base class provides disk
-// reads, the open commit group, and messaging.
+// reads, messaging, and the open *commit group*: this turn's write batch and its waiting replies.
+// Rules such as D2 are in docs/internals/replication.md.
 #pragma once
 
 #include <algorithm>
@@ -33,7 +34,7 @@ struct Component {
   SharedState& vnode;
   Turn& turn;
 
-  ActorId actor_id() const { return {ActorKind::kVnode, 0, vnode.id}; }
+  ActorId actor_id() const { return {.kind = ActorKind::kVnode, .placement = vnode.id}; }
   // The column family that stores this vnode's data.
   Family column_family() const;
   // These functions build a request for a whole table, one record or a range, but do not issue it.
@@ -41,8 +42,7 @@ struct Component {
   ReadRequest point_read(Table table, std::string_view name) const;
   ReadRequest range_read(Table table, std::string_view begin, std::string_view end) const;
 
-  // Returns the type of a bucket. A task on a dropped bucket only runs to its end, so any type will
-  // do.
+  // Returns the type of a bucket. Any type will do for a dropped one, whose tasks store nothing.
   static const types::DataType& type_of(const Bucket* bucket) {
     return bucket ? types::data_type(*bucket) : types::set_type();
   }
@@ -60,9 +60,9 @@ struct Component {
     if (!result) parked.park(vnode.tasks.begin_wait(Task::kKind), std::move(task));
     return result;
   }
-  // Runs the task again once the open commit group is durable, and keeps its key latched meanwhile.
-  // A task on a large key calls this after each page, which bounds the work of a turn and the size
-  // of a batch.
+  // Runs the task again once the open commit group is durable, and keeps its key latched (locked)
+  // meanwhile. A task on a large key calls this after each page, which bounds the work of a turn
+  // and the size of a batch.
   TaskStatus continue_after_commit(KeyTask& task);
   // Whether the task's reads succeeded and the vnode is not corrupt.
   bool is_loaded(const KeyTask& task) const { return task.load.status.ok() && !vnode.is_corrupt(); }
@@ -70,8 +70,7 @@ struct Component {
   ClientError read_error() const {
     return vnode.is_corrupt() ? corrupt_partition() : read_failed();
   }
-  // Decodes an entry. If it is corrupt, returns null, updates `status` and calls
-  // check_corruption().
+  // Decodes an entry. On corruption, returns null, updates `status` and calls check_corruption().
   SharedEntry decode(const Record& record, absl::Status* status);
   // If `status` is DataLoss, marks the vnode as corrupt and logs that once.
   void check_corruption(const absl::Status& status);
@@ -89,7 +88,8 @@ struct Component {
   // Returns a random nonzero ID for a snapshot transfer or scrub. It must be unique across
   // restarts, because messages of an earlier session may still be in flight.
   uint64_t new_session_id() { return std::max<uint64_t>(turn.env.random.next(), 1); }
-  // Returns the HLC timestamp to report to the other owners. Later mutations get higher timestamps.
+  // Returns the hybrid logical clock (HLC) timestamp to report to the other owners. Later mutations
+  // get higher timestamps.
   Hlc announced_time();
   // Sends a message to other owners, after filling in the fields that describe the sender.
   void send(std::span<const NodeNumber> to, pb::PeerMessage& message);

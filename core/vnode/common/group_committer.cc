@@ -18,6 +18,7 @@ void GroupCommitter::flush() {
   CommitGroup& group = vnode.uncommitted.open_group();
   if (!group.in_use) return;
   const Instant now = turn.env.clock.now();
+  // The HLC restarts above this bound, so it must cover the batch's timestamps (D2).
   group.hlc_upper_bound =
       turn.hlc_upper_bound.raise(vnode.time.last(), vnode.time.at(now), now, turn.env.knobs.vnode);
   if (group.hlc_upper_bound || group.batch.empty()) {
@@ -52,6 +53,7 @@ void GroupCommitter::flush() {
 }
 
 void GroupCommitter::put_clock(CommitGroup& group) {
+  // A sole owner stores its counter ahead of its dots, so that most batches need not rewrite it.
   const uint64_t lead = vnode.is_sole_owner() ? turn.env.knobs.vnode.own_clock_lead : 0;
   const uint64_t newest = vnode.clock.highest_of(vnode.self);
   if (const auto own = vnode.uncommitted.own_clock_row().counter_to_write(newest, lead))
@@ -59,6 +61,7 @@ void GroupCommitter::put_clock(CommitGroup& group) {
   put_clock_rows(vnode.id, vnode.clock, group, vnode.self, &group.batch);
 }
 
+// A peer would request the preallocated dots. Opening a group suffices to run put_clock().
 void GroupCommitter::end_sole_ownership() {
   const bool exact = vnode.uncommitted.own_clock_row().is_exact(vnode.clock.highest_of(vnode.self));
   if (!vnode.is_sole_owner() && !exact) open_group();
@@ -106,8 +109,8 @@ void GroupCommitter::record_durable(const CommitGroup& group) {
     if (!cached && (change.subkey == crdt::kRegisterSubkey || change.is_whole_key) &&
         vnode.uncommitted.entries_of_key(change.bucket, change.key).empty() &&
         !turn.env.buggify(VnodeFaultPoint::kSkipCachingWrite)) {
-      // A register's single entry is its complete state. It is not cached if a later batch changes
-      // it, because a disk read may already have returned the newer value.
+      // This entry is the complete key, as for any register. It is not cached if a later batch
+      // changes it, because a disk read may already have returned the newer value.
       turn.cache.put_value(change.hash, change.bucket, change.key, change.subkey, change.entry);
     }
   }

@@ -1,6 +1,7 @@
 // Implements group commit. A vnode's accumulated changes, a CommitGroup, are written as one batch.
 // The replies and replication messages that depend on them are sent once the batch is durable (D1).
-// Labels such as D1 refer to rules in docs/internals/replication.md.
+// The *vnode clock* is the set of merged dots. A *sole owner* has no other replicas.
+// Rules such as D1 are in docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/common/component.h"
@@ -14,7 +15,7 @@ class GroupCommitter : Component {
 
   // Commits the current group, if it is in use, together with the vnode's changed metadata.
   void flush();
-  // Schedules a commit that raises the persisted bound on the hybrid logical clock, if the bound
+  // Schedules a commit that raises the persisted bound on the hybrid logical clock (HLC), if it
   // would soon block an owner's garbage collection (state/hlc_upper_bound.h).
   void renew_upper_bound();
   // After a configuration change that gives the vnode its first peer, replaces the preallocated
@@ -28,6 +29,7 @@ class GroupCommitter : Component {
   void finish_erase();
 
  private:
+  // Writes the changed rows of the vnode clock, one per replica ID.
   void put_clock(CommitGroup& group);
 };
 

@@ -20,6 +20,7 @@ void KeyLoader::plan(KeyTask& task, types::LoadPlan&& plan) const {
   if (plan.selection) {
     load.redis = Box<RedisLoad>::make();
     load.redis->selection = *std::move(plan.selection);
+    // Only a client's command can be rejected as too large. It may always load 32 MiB.
     if (std::holds_alternative<MutateTask>(task.action))
       load.redis->max_bytes = std::max<uint64_t>(2 * turn.options.max_reply_bytes, 32 << 20);
     return;
@@ -43,11 +44,14 @@ types::LoadedKey KeyLoader::loaded_key(KeyTask& task) {
           .is_too_large = redis.is_too_large};
 }
 
-// Only a Redis program can fail after it has changed entries.
+// Only Redis commands can fail after they have changed the loaded entries. A load without a header
+// is never reused.
 void KeyLoader::discard(KeyTask& task) {
   if (task.load.redis) task.load.redis->has_header = false;
 }
 
+// Each phase clears its part of the plan when it is done. After a wait, `read_result` therefore
+// belongs to the first phase that remains.
 LoadProgress KeyLoader::load(KeyTask& task, TaskInput input) {
   KeyLoadState& load = task.load;
   ReadResult* read_result = input.read_result;
@@ -85,6 +89,7 @@ void KeyLoader::reuse_previous_load(KeyTask& task, KeyLoadState&& previous) {
     load.reads_range = false;
     load.point_subkeys.clear();
   }
+  // The previous task may itself have logged a purge (a removal of expired data).
   if (previous.is_log_checked) {
     load.has_log_record = previous.has_log_record ||
                           ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::is_purge);
@@ -189,6 +194,7 @@ void KeyLoader::consume_range(KeyTask& task, const ReadResult& result) {
       !turn.env.buggify(VnodeFaultPoint::kSkipCachingLoad)) {
     turn.cache.put(task.hash, task.bucket, task.key, std::make_shared<KeyState>(load.state));
   }
+  // The cache holds only durable state, so uncommitted writes within the range are applied last.
   for (KeyEntry& entry : load.uncommitted_entries) {
     const bool before = load.range_after && entry.subkey <= *load.range_after;
     const bool beyond = load.has_more && entry.subkey > load.last_subkey;
@@ -226,7 +232,7 @@ LoadProgress KeyLoader::check_log_indexes(KeyTask& task, ReadResult* read_result
   KeyLoadState& load = task.load;
   while (!load.probes.empty()) {
     const auto request = [&] {
-      ReadRequest probe;
+      ReadRequest probe;  // reads at most one record by default
       probe.family = column_family();
       probe.begin = load.probes.back().begin;
       probe.end = load.probes.back().end;

@@ -1,5 +1,10 @@
-// Loads the state that a KeyTask needs from the cache, the uncommitted writes and the disk. A
-// failed read is recorded in KeyLoadState::status, and corruption also marks the vnode as corrupt.
+// Loads the state that a KeyTask (a mutation, merge or garbage collection of one key) needs from
+// the cache, the uncommitted writes and the disk. A failed read is recorded in
+// KeyLoadState::status, and corruption also marks the vnode as corrupt.
+//
+// A task that must wait for the disk is *parked*, and its key stays *latched*: other tasks on the
+// key wait. Besides entries, a task may load the stored result of a request token (idempotency
+// key), and *probe* the replication log, that is, search its indexes for any record.
 #pragma once
 
 #include <cstdint>

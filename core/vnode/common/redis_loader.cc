@@ -16,6 +16,7 @@ namespace {
 
 using Fetch = RedisLoad::Fetch;
 
+// A load that holds this much memory reads with high priority, so that it releases it sooner.
 constexpr uint64_t kLargeLoadBytes = 16 << 10;
 // A page ends early once it has skipped the obsolete entries of this many full reads.
 constexpr uint64_t kMaxSkippedReads = 4;
@@ -83,6 +84,7 @@ void RedisLoader::reuse(KeyLoadState& load, KeyLoadState&& previous) {
   const bool has_members = before.scan == MemberScan::kNone &&
                            selection.scan == MemberScan::kNone &&
                            before.members == selection.members;
+  // The header is always reusable. Members, which sort last, are kept only for the same selection.
   load.state = std::move(previous.state);
   while (!has_members && !load.state.entries.empty() &&
          !redis::is_header(load.state.entries.back().subkey))
@@ -117,6 +119,8 @@ void RedisLoader::advance(const Target& target) {
       return begin_header(target);
     case RedisLoad::Stage::kSummary:
       load.stage = RedisLoad::Stage::kHeader;
+      // A key with a summary needs the rest of its header. Any other key is at most a plain string
+      // (R7), which a blind write, such as a plain SET, need not read.
       if (!target.state.entries.empty()) {
         load.fetches.push_back(
             {std::string(crdt::kStringSubkey), std::string(redis::kMembersBegin)});
@@ -137,7 +141,8 @@ void RedisLoader::begin_header(const Target& target) {
   RedisLoad& load = target.load;
   std::vector<KeyEntry> uncommitted =
       vnode.uncommitted.entries_in(target.bucket, target.key, {}, redis::kMembersBegin);
-  // The disk may already hold a batch that the cache lacks, and the next read must not go back.
+  // The disk may already hold a batch that the cache lacks. The key is evicted, so that a later
+  // read cannot return an older state than this one.
   if (target.is_read && !uncommitted.empty()) turn.cache.erase(target.hash);
   const KeyState* cached = turn.cache.peek(target.hash, target.bucket, target.key);
   if (!cached || turn.env.buggify(VnodeFaultPoint::kBypassCacheOnLoad)) {
@@ -170,9 +175,10 @@ void RedisLoader::end_header(const Target& target) {
   if (load.selection.scan == MemberScan::kPurge) {
     plan_purge(load, target.state, key);
   } else {
-    plan_scan(load, key, !target.is_read);
+    plan_scan(load, key, /*is_write=*/!target.is_read);
   }
-  // Members that the summary does not count can hold nothing but a causal context.
+  // The key has no members. A removed member could still store causality metadata, but
+  // allows_blind_writes() rules that out, so a write need not read the members that it names.
   if (!target.is_read && key.summary() == redis::Summary{} && vnode.allows_blind_writes()) return;
   const std::vector<std::string>& members = load.selection.members;
   for (auto member = members.rbegin(); member != members.rend(); ++member) {
@@ -194,38 +200,50 @@ void RedisLoader::plan_scan(RedisLoad& load, const redis::KeyView& key, bool is_
   const bool is_deletion = selection.scan == MemberScan::kDeletion;
   const uint64_t step = turn.env.knobs.vnode.max_step_entries;
   if (is_deletion && selection.limit == 0) {
+    // One step of a DEL that may take several. Type::kNone matches members of any type.
     if (key.has_members_since(redis::Type::kNone, key.replaced_before()))
-      load.fetches.push_back({begin, all_end, step, key.replaced_before(), false, true});
+      load.fetches.push_back({.begin = begin,
+                              .end = all_end,
+                              .limit = step,
+                              .since = key.replaced_before(),
+                              .skips_removed = true});
   } else if (is_deletion || selection.scan == MemberScan::kAllTypes) {
     // A transaction or recount needs all members. Garbage does not count toward the limit, but a
     // read returns it, because it may supersede the entries of another owner.
     const Hlc since = is_write ? key.obsolete_before() : key.replaced_before();
     if (live_members(key) > (is_deletion ? step : selection.limit)) {
-      load.page_end = begin;
+      load.page_end = begin;  // too many: reports an empty page with more to follow
     } else if (!is_write || key.has_members_since(redis::Type::kNone, since)) {
-      load.fetches.push_back({begin, all_end, 0, since, false, is_write});
+      load.fetches.push_back(
+          {.begin = begin, .end = all_end, .since = since, .skips_removed = is_write});
     }
   } else if (selection.scan == MemberScan::kPage) {
     // Expired members are included, because another owner may know of a later expiry.
     if (key.has_members_since(type, key.replaced_before()))
       load.fetches.push_back({begin, type_end, selection.limit, key.replaced_before()});
   } else if (key.type() == type) {
+    // A sample starts at the random subkey `begin` and wraps around. Its limit includes
+    // kSampleSlack spare members. If the key is small enough, it is read whole instead.
     const bool needs_all = key.size() + redis::kSampleSlack <= selection.limit;
-    Fetch all{std::string(redis::members_begin(type)),
-              type_end,
-              needs_all ? 0 : selection.limit,
-              key.obsolete_before(),
-              true,
-              true};
+    Fetch all{.begin = std::string(redis::members_begin(type)),
+              .end = type_end,
+              .limit = needs_all ? 0 : selection.limit,
+              .since = key.obsolete_before(),
+              .is_sample = true,
+              .skips_removed = true};
     if (!needs_all && all.begin < begin) {
-      load.fetches.push_back({all.begin, begin, all.limit, all.since, true, true});
+      Fetch wrapped = all;
+      wrapped.end = begin;
+      load.fetches.push_back(std::move(wrapped));
       all.begin = begin;
     }
     load.fetches.push_back(std::move(all));
   }
 }
 
-// The removal of a type that has lost must name an entry of the winner (R5).
+// Fetches a page of members if some are obsolete at the stable time, up to which all writes are
+// merged, or if concurrent writes gave the key several types. The newest type wins, and the removal
+// of the others must name one of its entries (R5), so that entry is fetched too.
 void RedisLoader::plan_purge(RedisLoad& load, const KeyState& header,
                              const redis::KeyView& key) const {
   const Hlc before =
@@ -236,9 +254,12 @@ void RedisLoader::plan_purge(RedisLoad& load, const KeyState& header,
       }))
     return;
   if (key.has_type_conflict() && key.type() != redis::Type::kString) {
-    load.fetches.push_back({std::string(redis::members_begin(key.type())),
-                            std::string(redis::members_end(key.type())), 1, key.instance(), true,
-                            true});
+    load.fetches.push_back({.begin = std::string(redis::members_begin(key.type())),
+                            .end = std::string(redis::members_end(key.type())),
+                            .limit = 1,
+                            .since = key.instance(),
+                            .is_sample = true,
+                            .skips_removed = true});
   }
   load.fetches.push_back({load.selection.begin, std::string(redis::kMembersEnd),
                           turn.env.knobs.vnode.max_step_entries});
@@ -270,8 +291,8 @@ ReadRequest RedisLoader::next_read(const Target& target) {
   request.is_high_priority =
       load.bytes + (has_string ? string->live.back().payload.value.size() : 0) >= kLargeLoadBytes;
   if (fetch.end.empty()) return request;
-  // The key is latched during the read, so only writes that are uncommitted now can differ from the
-  // disk.
+  // Other tasks on the key wait during the read, so only writes that are uncommitted now can
+  // differ from the disk.
   if (!target.is_read) {
     load.uncommitted_entries =
         vnode.uncommitted.entries_in(target.bucket, target.key, fetch.begin, fetch.end);
@@ -320,13 +341,12 @@ void RedisLoader::add_entries(const Target& target, const ReadResult& result) {
       return !is_wanted(fetch, e) && !(ends_page && e.subkey == last_subkey);
     });
   }
+  // A page that ends early counts as full.
   const uint64_t members = fetch.limit == 0 || ends_page ? fetch.limit : count_members(entries);
   add_sorted(target.state.entries, std::move(entries));
   continue_range(load, members, last_subkey);
 }
 
-// Updates the current fetch after a read that found `members` members. `last_subkey` is empty if
-// the read reached the end of the fetch.
 void RedisLoader::continue_range(RedisLoad& load, uint64_t members,
                                  const std::string& last_subkey) {
   Fetch fetch = std::move(load.fetches.back());
@@ -345,6 +365,7 @@ void RedisLoader::continue_range(RedisLoad& load, uint64_t members,
   fetch.limit = is_satisfied ? 0 : missing;
   fetch.is_skipping = members == 0;
   if (is_satisfied) {
+    // A scan cursor is a member hash (position), so a page includes all members with its last hash.
     fetch.end = std::min(fetch.end, redis::position_end(last_subkey));
     if (!fetch.is_sample) {
       load.page_end = fetch.end;

@@ -2,6 +2,15 @@
 // field. The header consists of all other entries: the string value, the expiration time and the
 // summary (member counts). It comes from the cache if possible, and the summary determines which
 // further reads are necessary.
+//
+// A key that is replaced or created again is a new *instance*, identified by its creation time.
+// Entries of replaced or expired instances are *obsolete*: invisible, but stored until a *purge*
+// removes them. A *subtotal* is one replica's increments of a string or hash field. An entry's
+// *live* dots are its writes that are still in effect.
+//
+// A *fetch* is a planned read of one entry or a range, and may take several disk reads. Fetches
+// form a stack, so they are pushed in reverse order. A *sample* is a fetch of members for a command
+// such as SPOP to choose from. Rules such as R5 are in docs/internals/redis.md.
 #pragma once
 
 #include <string_view>
@@ -43,6 +52,8 @@ class RedisLoader : Component {
   void advance(const Target& target);
   void begin_header(const Target& target);
   void end_header(const Target& target);
+  // Plans the range fetches for Selection::scan. A fetch is omitted if the summary shows that it
+  // would find nothing.
   void plan_scan(RedisLoad& load, const redis::KeyView& key, bool is_write) const;
   void plan_purge(RedisLoad& load, const KeyState& header, const redis::KeyView& key) const;
   bool try_fetch_from_uncommitted(const Target& target);

@@ -12,7 +12,7 @@
 namespace vordb::vnode {
 
 // Addresses `reply` to the coordinator of `request`. `request.from` is the coordinator's node (0 or
-// `self` if local), and `request.shard` is its shard.
+// `self` if local), and `request.shard` is its shard. In an Envelope, node 0 means this node.
 template <typename Request>
 Envelope to_coordinator(NodeNumber self, const Request& request, Message&& reply) {
   return Envelope{ActorId{ActorKind::kCoordinator, request.shard, {}}, std::move(reply),

@@ -28,8 +28,8 @@ struct Turn {
   uint16_t shard = 0;
   std::vector<Envelope>& outbox;              // messages to other actors
   std::vector<PlacementId>& vnodes_to_flush;  // vnodes with a write batch to commit
-  HlcUpperBound& hlc_upper_bound;
-  uint32_t& incoming_snapshots;  // number in progress on this shard
+  HlcUpperBound& hlc_upper_bound;             // persisted bound on the shard's timestamps
+  uint32_t& incoming_snapshots;               // full copies being received on this shard
   VnodeMetrics& metrics;
   BackgroundLimits& background_limits;
   bool is_clock_ahead = false;   // the node's clock is too far ahead, so mutations are rejected

@@ -1,6 +1,6 @@
 // Entries are indexed by the time at which they are due (Table::kGcQueue). A scan reads one page
-// per sync interval. If it falls behind, it reads one page per commit, which keeps up with writes
-// and still bounds the length of a turn.
+// per sync interval. If it falls behind, it becomes a *fast scan* and reads one page per commit,
+// which keeps up with writes and still bounds the length of a turn.
 #include "core/vnode/gc/garbage_collector.h"
 
 #include <algorithm>
@@ -29,6 +29,7 @@ constexpr uint64_t kResultTtlMs = 10 * 60 * 1000;
 // Stored results have no time index. This limits how often they are scanned, regardless of the
 // sweep interval.
 constexpr uint64_t kResultScanIntervalMs = kResultTtlMs / 4;
+// A shard has few slots for fast scans. A slot expires, so that a dropped vnode cannot leak it.
 constexpr uint64_t kFastScanLeaseUs = 1'000'000;
 
 }  // namespace
@@ -70,7 +71,7 @@ void GarbageCollector::continue_fast_scans() {
   }
 }
 
-// A dot that the announced clocks of all receivers have will never be requested again (D15).
+// A dot that all other current and future owners have reported will never be requested again (D15).
 // Returns the end of the first range of such dots that is still in the log.
 std::optional<Dot> GarbageCollector::next_trim_target() const {
   const crdt::VersionVector acknowledged = vnode.peers.acknowledged_base(
@@ -83,6 +84,7 @@ std::optional<Dot> GarbageCollector::next_trim_target() const {
 
 // Reads the next page of a scan.
 void GarbageCollector::scan(ScanTask::Kind kind, uint64_t records) {
+  // Indexed by ScanTask::Kind.
   static constexpr Table kTables[] = {Table::kGcQueue, Table::kResults, Table::kDots,
                                       Table::kUnstripped};
   const Table table = kTables[int(kind)];
@@ -127,7 +129,7 @@ void GarbageCollector::process_page(const ScanTask& task, const ReadResult& resu
       break;
     case ScanTask::Kind::kResults:
       expire_results(result);
-      state_.cursors_.mark_backlog(task.kind);
+      state_.cursors_.mark_backlog(task.kind);  // no effect after the last page
       break;
     case ScanTask::Kind::kDotLog:
       trim_log(task.last, result);
@@ -136,9 +138,10 @@ void GarbageCollector::process_page(const ScanTask& task, const ReadResult& resu
       std::vector<std::string> names;
       for (const Record& row : result.records) {
         names.push_back(row.key.substr(kTablePrefixBytes));
-        if (EntryName name; parse_entry_name(names.back(), &name)) continue;
-        check_corruption(absl::DataLossError("corrupt index row: invalid key"));
-        return end_scan(task.kind);
+        if (EntryName name; !parse_entry_name(names.back(), &name)) {
+          check_corruption(absl::DataLossError("corrupt index row: invalid key"));
+          return end_scan(task.kind);
+        }
       }
       start_strips(names);
       state_.cursors_.mark_backlog(task.kind);
@@ -149,6 +152,7 @@ void GarbageCollector::process_page(const ScanTask& task, const ReadResult& resu
   if (!state_.cursors_.has_backlog()) turn.background_limits.fast_scans.release(vnode.id);
 }
 
+// The name of a queue row consists of the due time, big-endian, and the name of the entry.
 void GarbageCollector::start_sweeps(const ReadResult& result) {
   for (const Record& row : result.records) {
     const std::string_view name = std::string_view(row.key).substr(kTablePrefixBytes);
@@ -212,6 +216,7 @@ void GarbageCollector::begin_strips() {
   if (turn.env.buggify(VnodeFaultPoint::kDelayContextStrip)) return;
   const uint64_t limit =
       turn.env.buggify(VnodeFaultPoint::kStripSingleEntry) ? 1 : turn.env.knobs.vnode.max_strips;
+  // Entries that did not fit into the index in memory were spilled, and only a scan finds them.
   if (!state_.cursors_.in_progress(ScanTask::Kind::kUnstripped) &&
       vnode.unstripped_entries.try_begin_spill_scan(vnode.durable.clock.base()))
     begin_scan(ScanTask::Kind::kUnstripped);

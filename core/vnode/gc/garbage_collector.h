@@ -5,10 +5,12 @@
 // - old stored results of idempotent requests;
 // - replication log records that every owner has;
 // - per-entry causality metadata that is implied by the vnode clock, the set of merged mutations.
+//   This metadata is an entry's *context*, and removing it is called *stripping*.
 //
 // The collector scans tables page by page. Entries that expire or were deleted are queued in
 // Table::kGcQueue by their *due time*, the earliest time at which they may be collected. The scan
 // of that queue starts a SweepTask (sweeper.h) for each entry whose due time has passed.
+// The *stable time* is the timestamp up to which this owner has merged all writes of all owners.
 // Labels such as D6 refer to rules in docs/internals/replication.md.
 #pragma once
 

@@ -1,5 +1,16 @@
-// Tests for expiry (D12) and snapshots (D16). Each history fails without its rule; the mutants
-// remove the rules one at a time.
+// Tests for expiry (D12) and snapshots (D16), rules of docs/internals/replication.md. Each test
+// fails if its rule is removed.
+//
+// A *deadline* is a set's expiration time, and a *renewal* is a write that extends it. A *sweep*
+// (garbage collection) removes an expired set with a replicated *purge*. It removes the deadline
+// last, once the *stable time*, up to which all writes are merged, has passed it. Owners *announce*
+// their clocks (sets of merged dots), and *gossip* resends missed dots from a log. An owner that
+// lacks dots which were trimmed from the logs *pulls* a *snapshot*, a full copy, in *parts*. It is
+// *incomplete* until then. A dot is *settled* when it enters the clock.
+//
+// VnodeHarness runs one vnode per node. Its run_until_idle() commits a node's work, quiesce() runs
+// rounds of replication, and wipe() replaces a node's disk with an empty one. A wiped node is a new
+// *incarnation* and *generation*. members() hides an expired set, and live_elements() does not.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -25,6 +36,7 @@ void sweep(VnodeHarness& harness, uint32_t node) {
   harness.run_until_idle(node);
 }
 
+// Lets the set expire, and checks that garbage collection leaves no entry on any owner.
 void check_ends_empty(VnodeHarness& harness, BucketId set = kSet) {
   harness.advance_time(VnodeHarness::kTtlMs + kPurgeStaggerMs);
   for (int i = 0; i < 4; ++i) {
@@ -46,7 +58,8 @@ void check_ends_empty(VnodeHarness& harness, BucketId set = kSet) {
 TEST_CASE("D12: a deadline is kept for an older element even if every owner has every removal") {
   VnodeHarness harness(3);
   // With W = 3, an owner purges without waiting for the others.
-  const BucketId set = harness.create_bucket(BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, 3);
+  const BucketId set =
+      harness.create_bucket(BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, /*quorum=*/3);
   for (const uint32_t node : kNodes) harness.apply_configuration(node);
   harness.quiesce();
   harness.add(2, "s", {"unseen"}, set);
@@ -75,7 +88,8 @@ TEST_CASE("D12: a deadline is kept for an older element even if every owner has 
 TEST_CASE("D12: a deadline is kept while another owner lacks a removal") {
   VnodeHarness harness(3);
   // With W = 3, an owner purges without waiting for the others.
-  const BucketId set = harness.create_bucket(BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, 3);
+  const BucketId set =
+      harness.create_bucket(BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, /*quorum=*/3);
   for (const uint32_t node : kNodes) harness.apply_configuration(node);
   harness.quiesce();
   harness.add(1, "s", {"x"}, set);
@@ -178,7 +192,7 @@ TEST_CASE("D12: a renewal of the deadline carries the preceding purge") {
 namespace {
 
 // Sets up owners that hold `old` with its dot trimmed from all logs. Then wipes the nodes in
-// `wiped` and lets them receive the fence, but no data.
+// `wiped` and activates them with the fence (each node's latest replica ID), but sends no data.
 void trim_logs_and_wipe(VnodeHarness& harness, const std::vector<uint32_t>& wiped) {
   harness.quiesce();
   harness.add(1, "s", {"old"});
@@ -264,7 +278,7 @@ TEST_CASE("D16: a snapshot is abandoned if it contains a bucket unknown to the r
   VnodeHarness harness(3);
   trim_logs_and_wipe(harness, {3});
   const VnodeHarness::Packet pull = first_pull(harness, 3, 1);
-  const BucketId bucket = harness.create_bucket(BucketType::kOrswot, 0);
+  const BucketId bucket = harness.create_bucket(BucketType::kOrswot, /*ttl_seconds=*/0);
   harness.apply_configuration(1);
   harness.add(1, "b", {"e"}, bucket);
   harness.run_until_idle(1);
@@ -294,7 +308,7 @@ TEST_CASE("D16: the dots in a part are settled even if the sender then loses its
   deliver(harness, first_part[0]);
   REQUIRE(harness.snapshots_received(3) == 0);
   REQUIRE(harness.members(3, "s") == Members{"new", "old"});
-  CHECK(harness.logged_dot_count(3) == 2);
+  CHECK(harness.logged_dot_count(3) == 2);  // the addition and the removal
   harness.drop_packets();
   harness.wipe(1);
   harness.run_until_idle(1);
@@ -307,7 +321,7 @@ TEST_CASE("D16: the dots in a part are settled even if the sender then loses its
 TEST_CASE(
     "D16: dots that only a snapshot's clock adds are logged, but not before the snapshot ends") {
   VnodeHarness harness(3);
-  const BucketId dropped = harness.create_bucket(BucketType::kOrswot, 0);
+  const BucketId dropped = harness.create_bucket(BucketType::kOrswot, /*ttl_seconds=*/0);
   for (const uint32_t node : kNodes) harness.apply_configuration(node);
   trim_logs_and_wipe(harness, {3});
   const VnodeHarness::Packet pull = first_pull(harness, 3, 1);
@@ -368,7 +382,7 @@ TEST_CASE("D16: a key that spans several parts is sent once, with all its logged
     });
     CHECK(harness.snapshots_received(3) == 1);
     CHECK(harness.logged_dot_count(3) == kDots);
-    CHECK(sent == kElements + (bucket == kSet ? 1 : 0));
+    CHECK(sent == kElements + (bucket == kSet ? 1 : 0));  // plus the deadline
     harness.wipe(1);
     harness.run_until_idle(1);
     harness.quiesce(12);

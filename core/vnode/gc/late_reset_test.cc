@@ -1,5 +1,7 @@
 // Tests a duplicate of a counter reset that arrives after every owner has dropped the counter's
-// entry.
+// entry. Deleting a counter *resets* it: the entry records the totals that no longer count, and a
+// sweep (garbage collection) drops it once all owners have the reset (D13 in
+// docs/internals/replication.md). quiesce(n) runs n rounds of replication.
 #include <doctest/doctest.h>
 
 #include "core/vnode/testing/vnode_harness.h"
@@ -24,7 +26,7 @@ TEST_CASE("a late duplicate of a reset leaves no entry for a dropped counter") {
   harness.erase(1, "c", kDefaultCounter);
   harness.run_until_idle(1);
   const std::vector<VnodeHarness::Packet> late = harness.packets;
-  REQUIRE(late.size() == 2);
+  REQUIRE(late.size() == 2);  // one delta for each other owner
   harness.deliver_all();
   harness.quiesce(10);
   harness.sweep_all();

@@ -1,4 +1,9 @@
-// Tests that the dot log keeps exactly the records that an owner may still request (D15).
+// Tests that the dot log keeps exactly the records that an owner may still request (D15 in
+// docs/internals/replication.md). The log maps each dot to the entries that it changed, and is
+// *trimmed* once all owners have the dot. *Gossip* resends missed mutations from the log. If the
+// log lacks them, a *snapshot* (full copy) is needed.
+// VnodeHarness runs one vnode per node. Its run_until_idle() commits a node's work, quiesce() runs
+// rounds of replication, and wipe() replaces a node's disk with an empty one.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -27,7 +32,7 @@ void add_many(VnodeHarness& harness, uint32_t node) {
 void erase_first_dots(VnodeHarness& harness, uint32_t node, int count) {
   const std::string begin = table_begin(harness.vnode(node).id(), Table::kDots);
   auto& records = harness.disk(node).records();
-  auto it = records.lower_bound({1, begin});
+  auto it = records.lower_bound({1, begin});  // column family 1 holds the data
   for (int i = 0; i < count; ++i) it = records.erase(it);
 }
 
@@ -104,6 +109,7 @@ TEST_CASE("dot log: records that an owner lacks survive a crash of their origin"
   CHECK(harness.divergence() == "");
 }
 
+// The two sizes are below and above max_gossip_dots (4096), the limit of one gossip round.
 TEST_CASE("dot log: lost records do not block later ones") {
   for (const int lost : {300, 5000}) {
     CAPTURE(lost);

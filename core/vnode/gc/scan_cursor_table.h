@@ -78,12 +78,12 @@ class ScanCursorTable {
     uint64_t running_count = 0;
     uint64_t last_total = 0;
     bool operator==(const DueCount&) const = default;
-    void add_to(Fingerprint&) const {}
+    void add_to(Fingerprint&) const {}  // a metric is not part of the state hash
     VORDB_FIELDS(DueCount, running_count, last_total)
   };
   std::map<Kind, Cursor> cursors_;
   DueCount due_;
-  uint64_t results_period_ = UINT64_MAX;
+  uint64_t results_period_ = UINT64_MAX;  // the interval of the last kResults scan; initially none
   VORDB_FIELDS(ScanCursorTable, cursors_, due_, results_period_)
 };
 

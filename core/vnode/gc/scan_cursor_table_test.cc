@@ -1,3 +1,4 @@
+// Tests the cursors with which the garbage collector scans a table, one page of records at a time.
 #include "core/vnode/gc/scan_cursor_table.h"
 
 #include <doctest/doctest.h>
@@ -27,17 +28,17 @@ TEST_CASE("scans: a scan continues after the last page until the end of the tabl
   scans.begin(kKind);
   CHECK(scans.is_ready(kKind));
   CHECK(scans.last_key(kKind).empty());
-  scans.advance(kKind, page("b", true));
+  scans.advance(kKind, page("b", /*more=*/true));
   CHECK(scans.is_ready(kKind));
   CHECK(scans.last_key(kKind) == "b");
-  scans.advance(kKind, page("d", false));
+  scans.advance(kKind, page("d", /*more=*/false));
   CHECK(!scans.in_progress(kKind));
 }
 
 TEST_CASE("scans: beginning a scan that is in progress keeps its position") {
   ScanCursorTable scans;
   scans.begin(kKind);
-  scans.advance(kKind, page("b", true));
+  scans.advance(kKind, page("b", /*more=*/true));
   scans.begin(kKind);
   CHECK(scans.last_key(kKind) == "b");
   CHECK(!scans.in_progress(ScanCursorTable::Kind::kDue));
@@ -49,14 +50,14 @@ TEST_CASE("scans: only one page read is outstanding at a time") {
   scans.mark_waiting(kKind);
   CHECK(!scans.is_ready(kKind));
   CHECK(scans.in_progress(kKind));
-  scans.advance(kKind, page("b", true));
+  scans.advance(kKind, page("b", /*more=*/true));
   CHECK(scans.is_ready(kKind));
 }
 
 TEST_CASE("scans: a read error ends the scan, and the next one starts over") {
   ScanCursorTable scans;
   scans.begin(kKind);
-  scans.advance(kKind, page("b", true));
+  scans.advance(kKind, page("b", /*more=*/true));
   ReadResult failed;
   failed.status = absl::UnavailableError("the disk");
   scans.advance(kKind, failed);

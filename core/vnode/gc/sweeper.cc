@@ -47,10 +47,11 @@ void Sweeper::plan(KeyTask& task, const Bucket* bucket) {
   if (sweep.subkey != crdt::meta_subkey())
     return KeyLoader(*this).plan(task, type.plan_replace({sweep.subkey}));
   KeyLoader(*this).plan(task, type.plan_purge(sweep.resume_after_subkey));
+  // Searches the log for changes of the key's data, which some owner may still lack.
   if (!vnode.is_sole_owner()) task.load.probes = vnode.log.data_ranges(task.bucket, task.key);
 }
 
-// Loads members only if this owner may purge them.
+// Loads members only if this owner may purge them. Also searches the log for may_drop_header().
 void Sweeper::plan_header(KeyTask& task, const types::DataType& type) {
   const SweepTask& sweep = std::get<SweepTask>(task.action);
   const bool purges = may_purge(sweep.due_time, vnode.time.tick(turn.env.clock.now()));
@@ -67,7 +68,7 @@ void Sweeper::plan_header(KeyTask& task, const types::DataType& type) {
   }
 }
 
-// The causal context stays until it is stripped (D6).
+// The entry's causality metadata (context) stays until the vnode clock makes it redundant (D6).
 void Sweeper::drop_entry(KeyTask& task, const types::DataType& type) {
   const SweepTask& sweep = std::get<SweepTask>(task.action);
   const crdt::Entry& entry = *task.load.state.find(sweep.subkey);
@@ -89,6 +90,7 @@ TaskStatus Sweeper::purge_collection(KeyTask& task, const Bucket& bucket) {
   const types::DataType& type = types::data_type(bucket);
   const Hlc now = vnode.time.tick(turn.env.clock.now());
   if (!may_purge(sweep.due_time, now)) return TaskStatus::kFinished;
+  // Another owner may have extended the TTL. `word + 1` is the first timestamp after the due time.
   if (!vnode.has_all_renewals(bucket, sweep.due_time, turn.configuration)) {
     vnode.stable_time.request(Hlc{sweep.due_time.word + 1});
     return TaskStatus::kFinished;
@@ -125,13 +127,13 @@ void Sweeper::sweep_header(KeyTask& task, const types::DataType& type) {
       next.action = SweepTask{sweep.subkey, sweep.due_time, std::move(resume_after)};
       open_group().next_tasks.push_back(std::move(next));
     }
-    const bool has_purged = vnode.clock.highest_of(vnode.self) != last_counter;
+    const bool has_purged = vnode.clock.highest_of(vnode.self) != last_counter;  // took a dot
     if (has_purged) return;
   }
   if (!may_drop_header(task)) return;
   const types::Edit edit = type.drop_header(task.load.state, vnode.clock, vnode.stable_time.local);
   ChangeWriter(*this).store(task, type, edit);
-  turn.metrics.keys_purged += !edit.changes.empty() && task.load.state.entries.empty();
+  if (!edit.changes.empty() && task.load.state.entries.empty()) ++turn.metrics.keys_purged;
 }
 
 std::optional<std::string> Sweeper::purge_page(KeyTask& task, const types::DataType& type,

@@ -1,11 +1,15 @@
-// Runs a SweepTask, which collects the garbage for one row of Table::kGcQueue. The row names one of
-// three things:
-// - An entry, such as a tombstone. Each owner deletes it on its own, once no older write can
-// arrive.
-// - The expiration time of a set or counter. One owner removes the key's entries with a replicated
-//   mutation, called a purge (D12).
-// - The header of a Redis key. Obsolete members are purged, and then the header is deleted (R5,
-// R6). Rules such as D12 are in docs/internals/replication.md, and those such as R5 in redis.md.
+// Runs a SweepTask, which collects the garbage for one row of Table::kGcQueue. The row has a *due
+// time*, from which collection may be possible, and names one of three things:
+// - An entry, such as a tombstone. Each owner deletes it locally once no older write can arrive.
+// - The expiration time (*meta* entry) of a set or counter. One owner removes the key's entries
+//   with a replicated mutation, called a purge (D12).
+// - The header of a Redis key: all entries except its members (set elements or hash fields).
+//   Obsolete members are purged, and then the header is deleted (R5, R6).
+//
+// The *stable time* is the timestamp up to which this owner has merged all writes of all owners
+// (D10). Idle owners advance it only on request, so a task that must wait for it requests it. A
+// mutation stays in the replication log until every owner has it.
+// Rules such as D12 are in docs/internals/replication.md, and those such as R5 in redis.md.
 #pragma once
 
 #include "core/vnode/common/component.h"

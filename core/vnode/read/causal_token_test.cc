@@ -1,5 +1,7 @@
-// Tests removals with a causal token. A client may remove on one owner the data that it read on
-// another. That owner must first have everything that the token covers, and removes nothing else.
+// Tests removals with a causal token, which a read returns and which lists (covers) the writes that
+// the client has seen. A client may remove on one owner the data that it read on another. That
+// owner must first have everything that the token covers, and removes nothing else. ack_timestamp()
+// is 0 for a mutation that was rejected.
 #include <doctest/doctest.h>
 
 #include "core/vnode/testing/vnode_packets_test.h"
@@ -18,10 +20,12 @@ TEST_CASE("a removal with a causal token needs the covered writes and spares lat
   REQUIRE(seen);
   const std::vector<VnodeHarness::Packet> additions = take_packets(harness, 2);
 
+  // Node 2 lacks the additions, so it rejects the removal.
   const OpId early = harness.remove(2, "s", {"a", "b"}, kDefaultSet, seen);
   harness.run_until_idle(2);
   CHECK_FALSE(harness.ack_timestamp(early));
 
+  // The token does not cover this second addition of "a", which therefore survives.
   harness.add(3, "s", {"a"});
   harness.run_until_idle(3);
   harness.packets = take_packets(harness, 2);
@@ -40,7 +44,7 @@ TEST_CASE("a removal with a causal token needs the covered writes and spares lat
 TEST_CASE("a token from a read that overtook a commit's completion can remove what it returned") {
   for (const BucketId bucket : {kDefaultSet, VnodeHarness::kTtlSet}) {
     CAPTURE(bucket);
-    VnodeHarness harness(1, 0);
+    VnodeHarness harness(1, /*cache_bytes=*/0);
     harness.quiesce();
     harness.add(1, "s", {"a"}, bucket);
     harness.flush(1);

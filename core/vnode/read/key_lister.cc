@@ -12,6 +12,7 @@ namespace vordb::vnode {
 
 namespace {
 
+// Bounds the work for one page, even if the bucket consists mostly of deleted or expired keys.
 bool has_reached_work_limit(const ListTask& task, const VnodeKnobs& knobs) {
   return task.scanned_keys - task.keys.size() >= knobs.max_skipped_keys() ||
          task.scanned_key_bytes >= knobs.max_listed_bytes();
@@ -31,12 +32,13 @@ void KeyLister::begin(KeyList list) {
                                          : not_synced();
     return reply_to(list, std::move(reply));
   }
+  // Expiry is evaluated at the vnode's time, which is at least the coordinator's.
   vnode.time.observe_read(list.now_ms, turn.env.clock.now());
   list.now_ms = vnode.time.last().ms();
   ListTask task;
   task.from = list.after.empty() ? bucket_begin(list.bucket) : key_end(list.bucket, list.after);
   task.list = std::move(list);
-  scan(std::move(task), nullptr);
+  scan(std::move(task), /*read_result=*/nullptr);
 }
 
 void KeyLister::scan(ListTask task, ReadResult* read_result) {
@@ -64,7 +66,7 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
     for (const Record& record : result->records) {
       EntryName name;
       const std::string_view raw = std::string_view(record.key).substr(kTablePrefixBytes);
-      if (raw < task.from) continue;
+      if (raw < task.from) continue;  // list_entry() has skipped the rest of this key
       SharedEntry entry = decode(record, &status);
       if (!entry || !parse_entry_name(raw, &name)) break;
       if (name.key != task.last_key) {
@@ -78,7 +80,7 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
         ++task.scanned_keys;
         task.scanned_key_bytes += name.key.size();
       }
-      task.from = std::string(raw) + '\0';
+      task.from = std::string(raw) + '\0';  // the smallest name after this one
       list_entry(task, type, name, std::move(entry));
       if (task.keys.size() >= task.list.limit) break;
     }
@@ -90,7 +92,8 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
     reply.more = task.keys.size() >= task.list.limit || !reply.stopped_after.empty();
     if (reply.more || !result->more) break;
   }
-  // The scan may have seen batches that the cache lacks, and the next read must not go back.
+  // A batch is readable on disk before its commit event updates the cache. Its keys are evicted, so
+  // that a later read cannot return an older state than this listing.
   vnode.uncommitted.for_each_change([&](const Change& change) {
     if (change.bucket == task.list.bucket) turn.cache.erase(change.hash);
   });

@@ -1,5 +1,7 @@
 // Lists the keys of a bucket in one partition, in storage order. Like a read (reader.h), a listing
 // sees only durable data, and waits for a commit if it omits a key that has only just expired.
+// Otherwise a restart could move the clock back, and the key would reappear. A Redis key is listed
+// according to its *header*: all entries except set elements and hash fields, which sort after it.
 #pragma once
 
 #include "core/vnode/common/component.h"

@@ -1,5 +1,7 @@
-// The reads and key listings of a vnode that wait for the disk. This state is private to Reader and
-// KeyLister.
+// The reads and key listings of a vnode that are *parked* (suspended) while they wait for the disk.
+// This state is private to Reader and KeyLister. The *vnode clock* is the set of merged dots, and a
+// *causal token* tells a client which of them it has seen. The *header* of a Redis key consists of
+// all entries except set elements and hash fields. HLC stands for hybrid logical clock.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +35,7 @@ struct ReadTask {
   KeyState state;
   // Concurrent reads of the whole key that wait for this result.
   std::vector<KeyRead> coalesced_reads;
-  Box<RedisLoad> redis;  // for types::Layout::kHeaderAndMembers
+  Box<RedisLoad> redis;  // set only for a Redis key
   VORDB_FIELDS(ReadTask, read, token, commit_count_at_start, base, is_reading_expiry, next_subkey,
                state, coalesced_reads, redis)
 };

@@ -23,11 +23,14 @@ namespace vordb::vnode {
 
 namespace {
 
+// A page may have this size even if KeyRead::max_bytes is lower.
 constexpr uint64_t kMinPageBytes = 64 << 10;
 
-// The record bytes at which the read of a whole set is abandoned.
+// The record bytes at which the read of a whole set is abandoned. Records include metadata that a
+// response omits.
 uint64_t max_scan_bytes(const Turn& turn) { return turn.options.max_reply_bytes * 2; }
 
+// The same for a Redis key. A recount, which loads all members to count them, has a lower limit.
 uint64_t max_selection_bytes(const KeyRead& read, const Turn& turn) {
   return std::min(max_scan_bytes(turn), is_recount(read) ? kMaxRecountedBytes : UINT64_MAX);
 }
@@ -40,6 +43,7 @@ bool stops_at_max_bytes(const KeyRead& read, const Turn& turn) {
 
 }  // namespace
 
+// The function is re-entered after each disk read. It then skips steps 1 and 2.
 void Reader::read(ReadTask&& task, Input input) {
   KeyRead& request = task.read;
   if (!input.read_result) {
@@ -60,7 +64,8 @@ void Reader::read(ReadTask&& task, Input input) {
   if (loaded->is_current && !task.redis && !turn.env.buggify(VnodeFaultPoint::kSkipCachingRead))
     turn.cache.put(request.key_hash, request.bucket, request.key, state);
 
-  // 5. Reply.
+  // 5. Reply with an error, with the size that a retry must allow for, or with the entries. If
+  // these show an expired key, the reply may first wait for a durable HLC bound (D14).
   if (loaded->error) {
     reply_to(request, KeyReadReply{request.op, std::move(loaded->error)});
   } else if (loaded->required_bytes != 0) {
@@ -83,6 +88,7 @@ void Reader::read(ReadTask&& task, Input input) {
 
 bool Reader::try_admit(KeyRead& read, bool may_wait) {
   if (read.now_ms != 0) vnode.time.observe_read(read.now_ms, turn.env.clock.now());
+  // A rejection without an error tells the coordinator that the partition's owners have changed.
   const auto reject = [&](std::optional<ClientError> error) {
     KeyReadReply reply{.op = read.op, .now_ms = vnode.time.last().ms()};
     reply.has_version_changed = !error;
@@ -111,7 +117,7 @@ bool Reader::try_admit(KeyRead& read, bool may_wait) {
 bool Reader::try_serve_from_memory(KeyRead& read, Input& input) {
   if (!input.current) input.current = turn.cache.find(read.key_hash, read.bucket, read.key);
   if (input.current && !turn.env.buggify(VnodeFaultPoint::kBypassCacheOnRead)) {
-    send_entries(read, std::move(input.current), false, *vnode.durable.token(vnode.id),
+    send_entries(read, std::move(input.current), /*has_more=*/false, *vnode.durable.token(vnode.id),
                  durable_version_vector());
     return true;
   }
@@ -141,8 +147,8 @@ void Reader::begin_load(ReadTask& task) {
   const KeyRead& read = task.read;
   task.is_reading_expiry = !read.subkeys.empty() || read.after;
   task.commit_count_at_start = vnode.durable.durable_commit_count();
-  // The base is captured before the read. If it covered dots that the read did not see, they would
-  // be treated as removed.
+  // The base (the gap-free prefix of the merged dots) is captured before the read. If it covered
+  // dots that the read did not see, the coordinator would treat them as removed.
   task.base = durable_version_vector();
   task.token = vnode.durable.token(vnode.id);
   if (type_of(turn.configuration.bucket(read.bucket)).layout() != types::Layout::kHeaderAndMembers)
@@ -161,8 +167,10 @@ std::optional<Reader::Loaded> Reader::load_selection(ReadTask& task, ReadResult*
   const KeyRead& read = task.read;
   RedisLoad& load = *task.redis;
   RedisLoader loader(*this);
-  const RedisLoader::Target target{
-      read.bucket, read.key_hash, read.key, load, task.state, true, task.commit_count_at_start};
+  const RedisLoader::Target target{read.bucket,      read.key_hash,
+                                   read.key,         load,
+                                   task.state,
+                                   /*is_read=*/true, task.commit_count_at_start};
   while (read_result || loader.needs_read(target)) {
     const std::optional<ReadResult> result =
         next_result(state_.reads_, task, read_result, [&] { return loader.next_read(target); });
@@ -174,6 +182,7 @@ std::optional<Reader::Loaded> Reader::load_selection(ReadTask& task, ReadResult*
                 .is_current = load.status.ok() && load.is_header_current};
   const uint64_t limit = max_selection_bytes(read, turn);
   if (load.is_too_large && load.max_bytes < limit) {
+    // The full size is unknown. Quadrupling the limit keeps the number of retries small.
     loaded.required_bytes = std::min(4 * load.bytes, limit);
   } else if (load.is_too_large) {
     loaded.error = types::redis_too_large_error();
@@ -193,7 +202,7 @@ std::optional<Reader::Loaded> Reader::load_entries(ReadTask& task, ReadResult* r
     absl::Status status;
     if (!result->records.empty()) {
       SharedEntry entry = decode(result->records[0], &status);
-      if (!status.ok()) return consume_last_read(task, ReadResult{status, {}, false});
+      if (!status.ok()) return consume_last_read(task, ReadResult{.status = status});
       task.state.set(
           task.is_reading_expiry ? crdt::meta_subkey() : task.read.subkeys[task.next_subkey],
           std::move(entry));
@@ -251,6 +260,7 @@ Reader::Loaded Reader::consume_last_read(ReadTask& task, const ReadResult& resul
     return {.error = rejected(ErrorCode::kTooLarge, "the set is too large for one response",
                               "read it in pages with the limit and after parameters")};
   }
+  // See the file comment on eviction.
   const bool has_uncommitted = !vnode.uncommitted.entries_of_key(read.bucket, read.key).empty();
   if (has_uncommitted) turn.cache.erase(read.key_hash);
   const bool may_be_newer =
@@ -265,7 +275,8 @@ Reader::Loaded Reader::consume_last_read(ReadTask& task, const ReadResult& resul
 
 void Reader::send_entries(const KeyRead& read, std::shared_ptr<const KeyState> state, bool has_more,
                           const ReadToken& token, crdt::VersionVector base, bool may_be_newer) {
-  // A page is shortened to fit instead, which is impossible if it has a single large element.
+  // A page is shortened to fit instead, which needs at least two elements. Two entries may be just
+  // the expiry entry and one large element.
   const bool is_shortened = read.limit != 0 && state->entries.size() > 2;
   if (read.max_bytes != 0 && !is_shortened && state->bytes() > read.max_bytes)
     return send_required_size(read, state->bytes());
@@ -318,6 +329,7 @@ std::string Reader::make_causal_token(const KeyState& state, uint64_t now_ms,
       if (token.decoded.past.contains(live.dot)) continue;
       if (!extended) extended = token.decoded;
       extended->past.add(live.dot);
+      // Later removals through this node must observe the dot (D19). Registers use timestamps.
       if (e.subkey != crdt::kRegisterSubkey) vnode.durable.record_exposed(live.dot);
     }
   }

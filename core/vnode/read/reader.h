@@ -5,6 +5,10 @@
 // A reply that reports a key as expired may have to wait for a commit. A restart can move the
 // hybrid logical clock (HLC) back to its last persisted bound, so the key could reappear unless
 // that bound has passed the expiration time (D14).
+//
+// A reply includes a *causal token*, which lists the writes that the client has seen and which it
+// may send with later requests. A Redis key consists of *members* (set elements or hash fields) and
+// a *header* (all other entries). Only the header is cached.
 // Labels such as D14 refer to rules in docs/internals/replication.md.
 #pragma once
 
@@ -47,7 +51,8 @@ class Reader : Component {
   // The outcome of loading ReadTask::state.
   struct Loaded {
     std::optional<ClientError> error;
-    // If nonzero, the result exceeds KeyRead::max_bytes, and a retry should allow for this size.
+    // If nonzero, the result exceeds KeyRead::max_bytes. The reply then has only this size or
+    // estimate, and the coordinator retries once it has reserved that much memory.
     uint64_t required_bytes = 0;
     bool has_more = false;      // the key continues after this page
     bool is_current = false;    // the entries are the durable state of the whole key, or its header

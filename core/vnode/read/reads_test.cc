@@ -12,6 +12,7 @@ TEST_CASE("vnode: a register is read with one point read, and the result is cach
   harness.quiesce();
   harness.put(1, "present", "value");
   harness.run_until_idle(1);
+  // The restart empties the cache. Only the first round then reads the disk, once per key.
   harness.restart(1);
   harness.quiesce();
   MemoryDisk& disk = harness.disk(1);
@@ -25,7 +26,7 @@ TEST_CASE("vnode: a register is read with one point read, and the result is cach
 }
 
 TEST_CASE("vnode: concurrent reads of a key share one disk read, unless a write intervenes") {
-  VnodeHarness harness(1, 0);
+  VnodeHarness harness(1, /*cache_bytes=*/0);
   harness.quiesce();
   harness.put(1, "key", "old");
   harness.run_until_idle(1);
@@ -42,6 +43,7 @@ TEST_CASE("vnode: concurrent reads of a key share one disk read, unless a write 
   for (int i = 0; i < 5; ++i) harness.begin_read(1, "key", vordb::kDefaultLww);
   CHECK(disk.point_reads == 1);
   harness.complete_reads(1);
+  // With a write in flight, the result may be outdated, so the four waiting reads each read again.
   CHECK(disk.point_reads == (writes ? 5 : 1));
 }
 

@@ -13,6 +13,7 @@ constexpr uint32_t kMaxScrubTries = 20;
 }  // namespace
 
 bool ScrubProgress::poll_schedule(uint64_t now_us, uint64_t interval_us, uint64_t jitter) {
+  // Adding 1 keeps the result from being 0, which means unscheduled.
   if (due_us_ == 0) due_us_ = now_us + jitter % interval_us + 1;
   return now_us >= due_us_;
 }
@@ -63,6 +64,7 @@ bool ScrubProgress::expects(NodeNumber from, uint64_t session) const {
 
 ScrubProgress::MismatchStatus ScrubProgress::evaluate_mismatch(
     const std::vector<const PeerView*>& peer_views, const DurableState& durable) const {
+  // Peers report their clocks without voids, the IDs of mutations that were lost with a disk.
   const crdt::VnodeClock known = durable.clock_without_voids();
   bool equal = digest_of_fields(durable.clock) == range_.clock;
   for (const PeerView* other : peer_views) {

@@ -38,8 +38,7 @@ class ScrubProgress {
 
   NodeNumber peer() const { return peers_.back(); }
   const std::string& range_begin() const { return range_.begin; }
-  // Whether the range has reached the limit of inconclusive attempts, so the peer should be
-  // skipped.
+  // Whether the range has had so many inconclusive attempts that the peer should be skipped.
   bool is_out_of_retries() const;
   // Whether to send a request for the range now, either the first request or a retry.
   bool should_request(uint64_t now_us, const VnodeKnobs& knobs) const;
@@ -58,6 +57,8 @@ class ScrubProgress {
   }
   bool has_suspected_mismatch() const { return range_.suspected_mismatch.has_value(); }
   uint64_t suspected_entries() const { return range_.suspected_mismatch->entries; }
+  // kUndecided: a peer has not reported a late enough timestamp yet. kInconclusive: a clock differs
+  // from the compared one, so the range must be compared again.
   enum class MismatchStatus : uint8_t { kUndecided, kInconclusive, kMismatch };
   // Checks the suspected mismatch against the latest reported state of all peers.
   MismatchStatus evaluate_mismatch(const std::vector<const PeerView*>& peer_views,

@@ -1,6 +1,6 @@
 // Data types of a scrub, which compares two owners' entries range by range using hashes. Vnode
-// clocks reveal missing mutations, but not corrupt records or replication bugs. A scrub only
-// reports mismatches, because it cannot determine which owner is correct.
+// clocks (sets of merged dots) reveal missing mutations, but not corrupt records or replication
+// bugs. A scrub only reports mismatches, because it cannot determine which owner is correct.
 // Labels such as D11 refer to rules in docs/internals/replication.md.
 #pragma once
 
@@ -37,8 +37,8 @@ struct ScrubTask {
 
   NodeNumber peer = 0;
   bool is_responder = false;  // the peer began the scrub and sent `peer_digest`
-  uint64_t session = 0;
-  uint64_t epoch = 0;  // configuration epoch, which determines the buckets
+  uint64_t session = 0;       // matches a response to its request
+  uint64_t epoch = 0;         // configuration epoch, which determines the buckets
   SnapshotId disk_snapshot = 0;
   std::string range_end;   // empty: the end of the table
   std::string cursor;      // start of the next read

@@ -1,4 +1,7 @@
-// Tests that the scrub detects mismatches between owners and reports no false positives.
+// Tests that the scrub detects mismatches between owners and reports no false positives. A scrub
+// compares hashes of entries with each other owner, in ranges of scrub_records (1000) entries, and
+// only if their clocks (sets of merged mutations) are equal. A difference is reported only after
+// further rounds of replication, which quiesce() runs, have confirmed those clocks.
 #include <doctest/doctest.h>
 
 #include "core/crdt/register.h"
@@ -24,6 +27,7 @@ const vordb::vnode::ScrubStats& stats_of(VnodeHarness& harness, uint32_t node) {
   return harness.scrub_stats(node);
 }
 
+// Stores 53 entries on three owners: 50 registers, two set elements and one counter.
 void fill(VnodeHarness& harness) {
   harness.quiesce();
   for (int i = 0; i < 50; ++i) harness.put(1, "k" + std::to_string(i), "v");
@@ -46,7 +50,7 @@ TEST_CASE("scrub: owners with equal data compare every entry and find no mismatc
   fill(harness);
   harness.scrub(1);
   harness.deliver_all();
-  CHECK(stats_of(harness, 1).matched_ranges == 2);
+  CHECK(stats_of(harness, 1).matched_ranges == 2);  // one per peer
   CHECK(stats_of(harness, 1).matched_entries == 2 * 53);
   CHECK(stats_of(harness, 1).differences == 0);
   CHECK(stats_of(harness, 1).skipped_peers == 0);
@@ -127,6 +131,8 @@ TEST_CASE("scrub: the responder stops reading once a mismatch is certain") {
     return vordb::decode_entry(record.first.second, record.second, &entry).ok() &&
            !entry.live.empty();
   });
+  // The initiator now has no entries. The responder stops once it has over four pages more than
+  // that, which is after its fifth page of 10.
   CHECK(entries_compared() == 50);
 }
 
@@ -176,7 +182,7 @@ TEST_CASE("scrub: garbage that only one owner has collected is not a mismatch") 
 
 TEST_CASE("scrub: a range that was read while a bucket was dropped is not evaluated") {
   VnodeHarness harness(2);
-  const vordb::BucketId bucket = harness.create_bucket(vordb::BucketType::kLww, 0);
+  const vordb::BucketId bucket = harness.create_bucket(vordb::BucketType::kLww, /*ttl_seconds=*/0);
   for (const uint32_t node : {1u, 2u}) harness.apply_configuration(node);
   harness.quiesce();
   harness.put(1, "k", "v", bucket);
@@ -225,7 +231,7 @@ TEST_CASE("scrub: an unresponsive owner is abandoned and the next one is tried")
   for (int i = 0; i < 100 && harness.vnode(1).is_scrubbing(); ++i) {
     std::erase_if(harness.packets, [](const auto& p) { return is_scrub_request(p) && p.to == 3; });
     harness.deliver_all();
-    harness.advance_time(4000);
+    harness.advance_time(4000);  // longer than scrub_timeout_us
     harness.tick(1);
   }
   CHECK(stats_of(harness, 1).skipped_peers == 1);

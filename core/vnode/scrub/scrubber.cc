@@ -28,6 +28,7 @@ uint64_t spread(PlacementId id, NodeNumber node) {
 
 }  // namespace
 
+// A nonzero `move_epoch` means that the partition is moving to other owners.
 bool Scrubber::can_scrub() const {
   return vnode.roles.is_owner && vnode.roles.move_epoch == 0 && vnode.durable.status.is_activated &&
          !vnode.is_corrupt() && !vnode.is_erased() && !is_fetching_snapshot_;
@@ -45,7 +46,7 @@ void Scrubber::tick() {
   if (interval_us() == 0) return;
   if (state_.progress_.poll_schedule(now_us, interval_us(), spread(vnode.id, vnode.self.node)) ||
       turn.env.buggify(VnodeFaultPoint::kStartScrubEarly))
-    begin(false);
+    begin(/*is_urgent=*/false);
 }
 
 void Scrubber::begin(bool is_urgent) {
@@ -68,13 +69,13 @@ void Scrubber::compare_range() {
   task.cursor = state_.progress_.range_begin();
   task.hlc = vnode.time.last();
   state_.progress_.record_request(task.session, turn.env.clock.monotonic_us());
-  hash_range(std::move(task), nullptr);
+  hash_range(std::move(task), /*read_result=*/nullptr);
 }
 
 void Scrubber::receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch) {
   if (!can_scrub() || epoch != turn.configuration.epoch ||
       turn.env.buggify(VnodeFaultPoint::kReportScrubIncomparable))
-    return respond(from, request.session(), kIncomparable, 0);
+    return respond(from, request.session(), kIncomparable, /*entries=*/0);
   ScrubTask task;
   task.peer = from;
   task.is_responder = true;
@@ -86,7 +87,7 @@ void Scrubber::receive(const pb::ScrubRequest& request, NodeNumber from, uint64_
   task.hlc = Hlc{request.hlc()};
   task.peer_clock_hash = {request.clock_high(), request.clock_low()};
   task.peer_digest = {request.entries(), {request.hash_high(), request.hash_low()}};
-  hash_range(std::move(task), nullptr);
+  hash_range(std::move(task), /*read_result=*/nullptr);
 }
 
 void Scrubber::receive(const pb::ScrubResponse& response, NodeNumber from) {
@@ -98,6 +99,7 @@ void Scrubber::receive(const pb::ScrubResponse& response, NodeNumber from) {
       return advance();
     case kDifferent:
       state_.progress_.suspect_mismatch(vnode.time.last(), response.entries());
+      // Makes idle owners report a later timestamp, which the confirmation needs.
       return vnode.stable_time.request(vnode.time.last());
     case kIncomparable:
       state_.progress_.schedule_retry();
@@ -133,7 +135,10 @@ void Scrubber::abandon_peer() {
 void Scrubber::hash_range(ScrubTask task, ReadResult* read_result) {
   for (;;) {
     std::optional<ReadRequest> request;
-    if (!read_result && !(request = next_read(task))) return finish(std::move(task));
+    if (!read_result) {
+      request = next_read(task);
+      if (!request) return finish(std::move(task));
+    }
     const std::optional<ReadResult> result =
         next_result(state_.tasks_, task, read_result, [&] { return *std::move(request); });
     if (!result) return;
@@ -146,6 +151,7 @@ void Scrubber::hash_range(ScrubTask task, ReadResult* read_result) {
   }
 }
 
+// Reads the vnode clock first, and then the entries. Returns nullopt if no read remains.
 std::optional<ReadRequest> Scrubber::next_read(const ScrubTask& task) const {
   if (!task.has_clock) {
     ReadRequest stored = stored_vnode_request(vnode.id);
@@ -182,13 +188,15 @@ absl::Status Scrubber::consume(const ReadResult& result, ScrubTask& task) {
     if (absl::Status added = hash_entry(record, task); !added.ok()) return added;
   }
   if (result.more) task.cursor = result.records.back().key.substr(kTablePrefixBytes) + '\0';
+  // The initiator's single page defines the range. The responder reads until the end of that range.
   if (!task.is_responder) task.range_end = result.more ? task.cursor : std::string();
   task.is_done = !task.is_responder || !result.more;
   return absl::OkStatus();
 }
 
-// Adds an entry to the hash in its stripped form. Entries that each owner garbage-collects
-// independently are excluded.
+// Adds an entry to the hash, without the causality metadata that the clock implies, because owners
+// remove that at different times. Entries that each owner garbage-collects independently are
+// excluded, and so is the summary of a Redis key, which is not replicated.
 absl::Status Scrubber::hash_entry(const Record& record, ScrubTask& task) const {
   const std::string_view raw = std::string_view(record.key).substr(kTablePrefixBytes);
   EntryName name;

@@ -1,5 +1,11 @@
 // Runs scrubs, which detect silent divergence by comparing hashes of this vnode's entries with
 // those of the other owners, range by range (scrub_task.h).
+//
+// The initiator hashes one page of entries and its *vnode clock*, the set of merged mutations. The
+// responder hashes the same range and replies with a verdict. Entries are comparable only under
+// equal clocks and configurations (epochs). Even then, a read repair may have delivered a change
+// early, so a difference is reported only after all owners have confirmed that clock. A scrub
+// repairs nothing, because it cannot determine which owner is correct.
 #pragma once
 
 #include "core/vnode/common/component.h"

@@ -21,6 +21,7 @@ ReadResult MemoryDisk::read_or_fail(const ReadRequest& request) {
 }
 
 ReadResult MemoryDisk::read_records(const ReadRequest& request) const {
+  // Snapshot 0 means the current state.
   const Records& from = request.snapshot == 0 ? *records_ : *snapshots_.at(request.snapshot);
   ReadResult result;
   if (request.is_point()) {
@@ -59,7 +60,7 @@ void MemoryDisk::apply(const Batch& batch) {
       case Batch::Kind::kDelete:
         records.erase(key);
         break;
-      case Batch::Kind::kDeleteRange:
+      case Batch::Kind::kDeleteRange:  // `value` is the end of the range
         records.erase(records.lower_bound(key),
                       records.lower_bound({write.family, std::string(write.value)}));
         break;

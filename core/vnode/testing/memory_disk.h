@@ -83,7 +83,7 @@ class MemoryDisk : public Disk {
   std::vector<PendingRead> pending_reads_;
   std::map<SnapshotId, Cow<Records>> snapshots_;
   SnapshotId next_snapshot_ = 1;
-  uint64_t position_ = 0;
+  uint64_t position_ = 0;  // the number of batches applied
 };
 
 }  // namespace vordb::sim

@@ -1,4 +1,5 @@
-// Helpers that label key tasks with a name, so that tests can distinguish them.
+// Helpers that label key tasks (operations on one key) with a name, so that tests can distinguish
+// them. The tasks never run: the name is stored as the subkey of a StripTask, the simplest kind.
 #pragma once
 
 #include <string>
@@ -9,7 +10,7 @@ namespace vordb::vnode {
 
 inline KeyTask named_task(const std::string& key, const std::string& name) {
   KeyTask task;
-  task.bucket = 20;
+  task.bucket = 20;  // arbitrary
   task.key = key;
   task.action = StripTask{name};
   return task;

@@ -1,5 +1,6 @@
 // Tests that replication messages have a bounded size and never split data that must arrive
-// together.
+// together. Besides deltas, owners send *pushes* (read repairs of one key) and *gossip* (mutations
+// that a peer has missed). I8, bounded cost, is an invariant in docs/internals/replication.md.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -15,6 +16,10 @@ using vordb::OpId;
 using vordb::sim::VnodeHarness;
 
 namespace {
+
+// A message ends with the key that takes it past 1 MiB. This allows for one more value of 100 kB
+// and for metadata. The 40 values of these tests therefore need four messages.
+constexpr size_t kMaxMessageBytes = 1'300'000;
 
 std::vector<vordb::pb::PeerMessage> messages_to(const VnodeHarness& harness, uint32_t node) {
   std::vector<vordb::pb::PeerMessage> messages;
@@ -49,14 +54,15 @@ TEST_CASE("a batch of more than a megabyte is sent as several deltas") {
   harness.run_until_idle(1);
   const auto messages = messages_to(harness, 2);
   CHECK(messages.size() >= 3);
-  for (const auto& message : messages) CHECK(message.ByteSizeLong() < 1'300'000);
+  for (const auto& message : messages) CHECK(message.ByteSizeLong() < kMaxMessageBytes);
   harness.deliver_all();
   CHECK(harness.value(2, "k39") == std::string(100'000, 'v'));
   CHECK(harness.divergence() == "");
 }
 
-// Each of them depends on the set's expiration time, and thereby on the additions that node 3
-// lacks.
+// Each push, and each delta that follows a purge (the removal of an expired set), depends on the
+// set's expiration time, and thereby on the 16 additions that node 3 lacks. Their 3,200 elements
+// exceed max_push_entries (2,000). 1,600 fit, but concurrent pushes share a budget of 8,000.
 TEST_CASE("pushes and deltas for a stale replica do not each read its backlog (I8)") {
   constexpr int kRequests = 100;
   constexpr auto kBucket = VnodeHarness::kTtlSet;
@@ -98,6 +104,7 @@ TEST_CASE("pushes and deltas for a stale replica do not each read its backlog (I
     }
   }
   harness.run_until_idle(1);
+  // Reading the backlog for each request would take at least 100 * 1,600 reads.
   CHECK(disk.point_reads + disk.range_reads < 50'000);
   disk.async_reads = false;
   harness.deliver_all_except_to(3);
@@ -108,7 +115,7 @@ TEST_CASE("pushes and deltas for a stale replica do not each read its backlog (I
 
 TEST_CASE("gossip sends a peer's missing data in messages of about a megabyte") {
   VnodeHarness harness(3);
-  harness.options().handoff_bytes_per_s = 0;
+  harness.options().handoff_bytes_per_s = 0;  // unlimited
   harness.quiesce();
   for (int i = 0; i < 40; ++i) harness.put(1, "k" + std::to_string(i), std::string(100'000, 'v'));
   harness.run_until_idle(1);
@@ -127,7 +134,7 @@ TEST_CASE("gossip sends a peer's missing data in messages of about a megabyte") 
     for (const uint32_t node : {1, 2, 3}) harness.run_until_idle(node);
   }
   CHECK(bodies >= 4);
-  CHECK(largest < 1'300'000);
+  CHECK(largest < kMaxMessageBytes);
   CHECK(harness.value(2, "k39") == std::string(100'000, 'v'));
   harness.quiesce();
   CHECK(harness.divergence() == "");

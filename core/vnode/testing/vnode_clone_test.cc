@@ -1,5 +1,6 @@
-// Tests a cloned disk that runs twice: the older generation is retired by the other owners' fence
-// and stops participating.
+// Tests a cloned disk that runs twice. Each start of a vnode takes a higher *generation*, and
+// owners send each other announcements with a *fence*, the latest generation of each node. A vnode
+// that finds a later generation of itself in a fence deactivates itself and rejects writes.
 #include <doctest/doctest.h>
 
 #include "core/storage/codec.h"

@@ -1,5 +1,20 @@
 // Counterexamples to simpler protocols, found by model checking. Without its rule, each history
 // loses data, resurrects deleted data, or leaves the owners permanently diverged.
+//
+// Each owner *announces* its *clock* (the set of dots that it has merged, or *settled*), a
+// timestamp from its hybrid logical clock (HLC), and its *fence*, the latest *generation* of each
+// node. A vnode takes a new generation at each start, which *retires* the earlier ones. Owners
+// *seal* a retired generation by treating its lost dots as merged. An entry is *unstripped* while
+// it stores a *context*: dots that it has seen beyond the gap-free prefix (*base*) of the clock.
+//
+// *Gossip* resends the dots that an announced clock lacks. A *sweep* collects garbage older than
+// the *stable time*, up to which all writes are merged. It removes an expired set with a replicated
+// *purge*, and its *deadline* (expiration time) last. Deleting a counter *resets* it to a
+// *baseline*, and a new *counter epoch* starts once its entry was dropped.
+//
+// VnodeHarness runs one vnode per node. Its run_until_idle() commits a node's work, quiesce() runs
+// rounds of replication, and wipe() replaces a node's disk with an empty one.
+// Rules such as D3 are in docs/internals/replication.md.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -19,6 +34,7 @@ namespace {
 
 using Members = std::vector<std::string>;
 constexpr uint32_t kNodes[] = {1, 2, 3};
+constexpr uint64_t kPurgeStaggerMs = 200'000;  // long enough for any owner to purge
 
 bool is_announcement(const VnodeHarness::Packet& packet) {
   return parse_packet(packet).has_announcement();
@@ -32,8 +48,7 @@ void wipe(VnodeHarness& harness, uint32_t node) {
 
 void check_converges(VnodeHarness& harness) {
   harness.quiesce(10);
-  // Two sweeps: the first purges expired data, the second the deadline once all owners have the
-  // purge.
+  // The first sweep purges expired data, and the second the deadline once all have the purge.
   for (int i = 0; i < 2; ++i) {
     harness.sweep_all();
     harness.quiesce(4);
@@ -88,7 +103,7 @@ TEST_CASE("D12: a purge of an expired key at one owner leaves no element without
   harness.advance_time(VnodeHarness::kTtlMs + 1000);
   harness.sweep(2);
   harness.run_until_idle(2);
-  harness.advance_time(200'000);
+  harness.advance_time(kPurgeStaggerMs);
   harness.sweep_all();
   check_converges(harness);
   for (const uint32_t node : kNodes) {
@@ -126,7 +141,7 @@ TEST_CASE("D13: a reset counter is not dropped before every owner has the reset"
   harness.run_until_idle(1);
   harness.deliver_all();
   check_converges(harness);
-  for (const uint32_t node : kNodes) CHECK(harness.counter_value(node, "c") == 2);
+  for (const uint32_t node : kNodes) CHECK(harness.counter_value(node, "c") == 2);  // -1 was reset
 }
 
 // The tombstone's timestamp is between that of the pending mutation and the timestamp that its
@@ -155,7 +170,7 @@ TEST_CASE("D2: an announced timestamp stays below every mutation that is not dur
     harness.sweep(2);
     harness.run_until_idle(2);
   }
-  CHECK(harness.entry_count(2) == 2);
+  CHECK(harness.entry_count(2) == 2);  // "other" and the tombstone, which must be kept
   harness.run_until_idle(3);
   harness.deliver_all();
   check_converges(harness);
@@ -186,7 +201,7 @@ TEST_CASE("D10: dots of an earlier generation hold back the stable time") {
   }
   harness.sweep(1);
   harness.run_until_idle(1);
-  CHECK(harness.entry_count(1) == 1);
+  CHECK(harness.entry_count(1) == 1);  // the tombstone is kept
   check_converges(harness);
   for (const uint32_t node : kNodes) CHECK(harness.value(node, "k") == std::nullopt);
 }
@@ -264,7 +279,7 @@ TEST_CASE("D3: an element is never sent without its deadline") {
   harness.deliver_all();
   wipe(harness, 1);
   harness.quiesce(10);
-  harness.advance_time(VnodeHarness::kTtlMs + 200'000);
+  harness.advance_time(VnodeHarness::kTtlMs + kPurgeStaggerMs);
   for (const uint32_t node : kNodes)
     CHECK(harness.members(node, "s", VnodeHarness::kTtlSet).empty());
 }
@@ -343,8 +358,8 @@ TEST_CASE("D12: a purge that has not seen an element leaves the deadline in plac
     CAPTURE(deletes);
     VnodeHarness harness(3);
     // With W = 3, an owner purges without waiting for the others.
-    const vordb::BucketId set =
-        harness.create_bucket(vordb::BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, 3);
+    const vordb::BucketId set = harness.create_bucket(vordb::BucketType::kOrswot,
+                                                      VnodeHarness::kTtlMs / 1000, /*quorum=*/3);
     for (const uint32_t node : kNodes) harness.apply_configuration(node);
     harness.quiesce();
     harness.add(2, "s", {"unseen"}, set);
@@ -358,13 +373,13 @@ TEST_CASE("D12: a purge that has not seen an element leaves the deadline in plac
     if (deletes) {
       harness.erase(3, "s", set);
     } else {
-      harness.advance_time(VnodeHarness::kTtlMs + 200'000);
+      harness.advance_time(VnodeHarness::kTtlMs + kPurgeStaggerMs);
       harness.sweep(3);
     }
     harness.run_until_idle(3);
     harness.deliver_all();
     harness.quiesce();
-    harness.advance_time(VnodeHarness::kTtlMs + 200'000);
+    harness.advance_time(VnodeHarness::kTtlMs + kPurgeStaggerMs);
     check_converges(harness);
     for (const uint32_t node : kNodes) {
       CHECK(harness.members(node, "s", set).empty());

@@ -1,4 +1,8 @@
-// Tests how a vnode drops its data once it is no longer an owner (C22, C23).
+// Tests how a vnode drops its data once it is no longer an owner (C22 and C23 in
+// docs/internals/membership.md). Such a vnode *drains*: it erases its data once the owners have all
+// of it, or without that wait if it is corrupt.
+// VnodeHarness runs one vnode per node. Its run_until_idle() commits a node's work, quiesce() runs
+// rounds of replication, and wipe() replaces a node's disk with an empty one.
 #include <doctest/doctest.h>
 
 #include "core/env/knobs.h"
@@ -6,17 +10,19 @@
 
 namespace vordb::sim::vnode_drop_test {
 
-// If a vnode were replaced while receiving a snapshot, its slot would leak. After eight such leaks
-// the shard could receive no more snapshots.
+// A shard has max_fetches (8) slots for receiving snapshots, which are full copies of a vnode. If a
+// vnode were dropped and replaced while receiving one, its slot would leak.
 TEST_CASE("C23: a corrupt vnode receives no snapshot during or after dropping its data") {
   for (const bool queued : {false, true}) {
     CAPTURE(queued);
     Knobs knobs;
-    VnodeHarness harness(3, 0, knobs);
+    VnodeHarness harness(3, /*cache_bytes=*/0, knobs);
     harness.quiesce();
     harness.put(1, "k", "v");
     harness.run_until_idle(1);
     harness.quiesce(8);
+    // The write has left the replication log, so the wiped node needs a snapshot. Its request
+    // (pull) is dropped or, without a free slot, stays queued.
     REQUIRE(harness.logged_dot_count(1) == 0);
     if (queued) knobs.max_fetches = 0;
     harness.wipe(3);
@@ -29,6 +35,7 @@ TEST_CASE("C23: a corrupt vnode receives no snapshot during or after dropping it
     REQUIRE(harness.vnode(3).is_fetching_snapshot() == !queued);
     REQUIRE(harness.vnode(3).features().snapshot.is_fetch_queued() == queued);
 
+    // Corrupts a record. The vnode detects that when it reads the key.
     harness.put(3, "own", "v");
     harness.run_until_idle(3);
     for (auto& [key, value] : harness.disk(3).records()) {
@@ -59,6 +66,7 @@ TEST_CASE("C22: a replica that becomes an owner while it is being erased serves 
   harness.quiesce();
   harness.start_draining(3);
   for (const uint32_t node : kNodes) harness.apply_configuration(node);
+  // Stops when node 3 has begun the erasure, but has not committed it.
   for (int round = 0; round < 10 && !harness.vnode(3).state().is_erased(); ++round) {
     for (const uint32_t node : kNodes) harness.tick(node);
     for (const uint32_t node : kNodes) harness.run_until_idle(node);
@@ -69,9 +77,9 @@ TEST_CASE("C22: a replica that becomes an owner while it is being erased serves 
   harness.restore_owner(3);
   harness.apply_configuration(3);
   const OpId put = harness.put(3, "k", "lost");
-  CHECK(harness.causal_token(3, "k", kDefaultLww) == nullptr);
+  CHECK(harness.causal_token(3, "k", kDefaultLww) == nullptr);  // the read is rejected
   harness.run_until_idle(3);
-  CHECK(harness.ack_timestamp(put) == 0);
+  CHECK(harness.ack_timestamp(put) == 0);  // and so is the write
 }
 
 }  // namespace vordb::sim::vnode_drop_test

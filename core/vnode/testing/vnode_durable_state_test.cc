@@ -1,5 +1,12 @@
 // Tests crashes between batches: an announcement must reflect a single durable state (D2), and a
-// lost strip must be redone (D6).
+// lost strip (the removal of a redundant context) must be redone (D6).
+//
+// Each owner *announces* its *clock* (the set of dots that it has merged, or *settled*), a
+// timestamp from its hybrid logical clock (HLC), and its *fence*, the latest *generation* of each
+// node. A vnode takes a new generation at each start, which *retires* the earlier ones. Owners
+// *seal* a retired generation by treating its lost dots as merged. An entry is *unstripped* while
+// it stores a *context*: dots that it has seen beyond the gap-free prefix (*base*) of the clock.
+// Rules such as D2 are in docs/internals/replication.md.
 #include <doctest/doctest.h>
 
 #include "core/vnode/testing/vnode_packets_test.h"
@@ -55,6 +62,8 @@ void check_converges(VnodeHarness& harness, const Members& members) {
 
 }  // namespace
 
+// If node 1 announced the new fence with its older durable clock, the others would seal the first
+// element's dot as lost, and never receive it.
 TEST_CASE("D2: a fence is announced only with the clock of its own batch") {
   VnodeHarness harness(3);
   // Node 1 has merged the first element, but it is not durable yet.
@@ -66,6 +75,8 @@ TEST_CASE("D2: a fence is announced only with the clock of its own batch") {
   check_converges(harness, {"first", "second"});
 }
 
+// After the crash, node 1 has forgotten the fence and accepts the late element. The others must not
+// have sealed its dot.
 TEST_CASE("D2: no owner relies on a fence that is lost in a crash") {
   VnodeHarness harness(3);
   const std::vector<VnodeHarness::Packet> late = lose_node_3(harness);

@@ -25,6 +25,10 @@ namespace vordb::sim {
 
 namespace {
 
+constexpr Family kDataFamily = 1;  // the only column family besides that of the metadata
+
+// Formats each replica as node.incarnation.generation (without its 16 random bits), followed by the
+// end of its gap-free prefix of dots and by the dots beyond it.
 std::string to_text(const crdt::VnodeClock& clock) {
   std::string text = "{";
   for (const auto& r : clock.replicas()) {
@@ -66,6 +70,7 @@ VnodeHarness::VnodeHarness(NodeNumber nodes, size_t cache_bytes, const Knobs& kn
   first.node = 1;
   first.node_id = "n1";
   configuration_ = initial_configuration(std::string(16, 'c'), 1, {first}, BucketConfig{});
+  // A bucket's ID is the configuration epoch of its creation, so the epoch must not be lower.
   configuration_.epoch = kTtlCounter;
   const BucketType types[] = {BucketType::kLww, BucketType::kOrswot, BucketType::kPnCounter};
   for (int i = 0; i < 3; ++i) {
@@ -104,7 +109,7 @@ void VnodeHarness::start(Node& node) {
   vnode::VnodeInit init;
   init.node = node.number;
   init.incarnation = node.incarnation;
-  init.generation = crdt::make_generation(node.boot, 0, node.random.next());
+  init.generation = crdt::make_generation(node.boot, /*creation=*/0, node.random.next());
   Hlc hlc_bound;
   const ReadResult rows = node.disk.read_at_start(vnode::read_hlc_upper_bounds());
   VORDB_ASSERT(vnode::decode_hlc_upper_bounds(rows.records, &hlc_bound).ok(),
@@ -178,6 +183,7 @@ void VnodeHarness::wipe(NodeNumber node, bool notify_others) {
   // earlier announcements.
   Partition& partition = configuration_.partitions[0];
   partition.partition_version = at(node).incarnation = ++configuration_.epoch;
+  // The first owner deduplicates idempotency keys (D17), and has lost their results.
   if (partition.owners.front() == node)
     partition.idempotency_owner_since = partition.partition_version;
   at(node).configuration = configuration_;
@@ -379,7 +385,8 @@ size_t VnodeHarness::records(NodeNumber node, vnode::Table table) {
   const std::string begin = vnode::table_begin(kPlacement, table);
   const std::string end = vnode::table_end(kPlacement, table);
   const auto& records = at(node).disk.records();
-  return size_t(std::distance(records.lower_bound({1, begin}), records.lower_bound({1, end})));
+  return size_t(std::distance(records.lower_bound({kDataFamily, begin}),
+                              records.lower_bound({kDataFamily, end})));
 }
 
 size_t VnodeHarness::entry_count(NodeNumber node) { return records(node, vnode::Table::kEntries); }
@@ -390,8 +397,9 @@ size_t VnodeHarness::logged_dot_count(NodeNumber node) {
 size_t VnodeHarness::bucket_entry_count(NodeNumber node, BucketId bucket) {
   const std::string begin = vnode::table_begin(kPlacement, vnode::Table::kEntries);
   const auto& records = at(node).disk.records();
-  return size_t(std::distance(records.lower_bound({1, begin + vnode::bucket_begin(bucket)}),
-                              records.lower_bound({1, begin + vnode::bucket_end(bucket)})));
+  return size_t(
+      std::distance(records.lower_bound({kDataFamily, begin + vnode::bucket_begin(bucket)}),
+                    records.lower_bound({kDataFamily, begin + vnode::bucket_end(bucket)})));
 }
 
 bool VnodeHarness::is_retired_at(NodeNumber node, const crdt::ReplicaId& replica) {
@@ -420,10 +428,11 @@ std::string VnodeHarness::divergence() {
       return label + " has clock " + to_text(clock) + ", node 1 has " + to_text(first_clock);
     }
     const MemoryDisk::Records& other = node->disk.records();
-    const auto first_end = first.lower_bound({1, end});
-    const auto other_end = other.lower_bound({1, end});
-    const auto [expected, actual] = std::mismatch(first.lower_bound({1, begin}), first_end,
-                                                  other.lower_bound({1, begin}), other_end);
+    const auto first_end = first.lower_bound({kDataFamily, end});
+    const auto other_end = other.lower_bound({kDataFamily, end});
+    const auto [expected, actual] =
+        std::mismatch(first.lower_bound({kDataFamily, begin}), first_end,
+                      other.lower_bound({kDataFamily, begin}), other_end);
     if (expected == first_end && actual == other_end) continue;
     const bool actual_first =
         expected == first_end || (actual != other_end && actual->first < expected->first);
@@ -433,7 +442,7 @@ std::string VnodeHarness::divergence() {
   return {};
 }
 
-// The client operations of VnodeHarness.
+// ---- clients
 
 OpId VnodeHarness::mutate(NodeNumber node, KeyMutation mutation) {
   if (mutation.timeout_ms == 0) mutation.timeout_ms = mutation_timeout_ms;
@@ -529,7 +538,7 @@ void VnodeHarness::resend_increment(NodeNumber node, const std::string& key,
                                     const std::string& token) {
   KeyMutation m = idempotent_increment(key, token);
   m.from = 2;
-  m.op = OpId{1} << 40;
+  m.op = OpId{1} << 40;  // far above the IDs from `next_op_`
   mutate(node, std::move(m));
 }
 
@@ -537,7 +546,7 @@ OpId VnodeHarness::redis_write(NodeNumber node, BucketId bucket, std::string_vie
                                TokenPtr quorum_clock) {
   KeyMutation m;
   m.causal_context = std::move(quorum_clock);
-  m.member_digest = redis::member_digest({}, {}, {}, false);
+  m.member_digest = redis::member_digest({}, {}, {}, /*digest_covers_all_members=*/false);
   m.bucket = bucket;
   m.operation = Operation::kRedisWrite;
   m.key = redis::stored_key("k");
@@ -550,7 +559,7 @@ KeyState VnodeHarness::redis_entries(NodeNumber node, BucketId bucket) {
                                                vnode::key_begin(bucket, redis::stored_key("k")));
   const MemoryDisk::Records& records = std::as_const(at(node).disk).records();
   KeyState state;
-  for (auto it = records.lower_bound({1, prefix});
+  for (auto it = records.lower_bound({kDataFamily, prefix});
        it != records.end() && it->first.second.starts_with(prefix); ++it) {
     auto entry = std::make_shared<crdt::Entry>();
     VORDB_ASSERT(decode_entry(it->first.second, it->second, entry.get()).ok(), "corrupt entry");
@@ -677,8 +686,8 @@ VnodeHarness::TokenPtr VnodeHarness::causal_token(NodeNumber node, const std::st
   return std::make_shared<const CausalToken>(*decoded);
 }
 
-// Read repair for VnodeHarness. The test code builds the message from the sender's records.
-
+// Builds the message directly from the sender's records: all logged dots of the key, and all its
+// entries. An entry that a dot has removed is sent as an empty one.
 void VnodeHarness::repair(NodeNumber from, NodeNumber to, const std::string& key, BucketId bucket) {
   pb::PeerMessage message;
   const PlacementId placement = vnode(from).id();

@@ -1,8 +1,11 @@
 // A test harness for the replicas of one partition, with one vnode per node. The test controls when
 // batches become durable, which messages are delivered, dropped, duplicated or delayed, and which
 // nodes restart or lose their disk. Messages pass through the real encoder. It is used to test the
-// replication rules (D1 to D18 of docs/internals/replication.md) and the counterexamples to simpler
-// rules.
+// replication rules and the counterexamples to simpler rules.
+//
+// A *vnode clock* is the set of dots that a vnode has merged, and an *announcement* reports it to
+// the other owners, who then resend what is missing. A *causal token* lists the writes that a
+// client has seen. HLC stands for hybrid logical clock.
 // Rules such as D1 are in docs/internals/replication.md, and those such as C23 in membership.md.
 #pragma once
 
@@ -136,7 +139,7 @@ class VnodeHarness {
   void deliver(size_t index);       // delivers and removes the packet
   void deliver_copy(size_t index);  // delivers the packet and queues a duplicate
   // Delivers until no packet is left, calling run_until_idle() on the receiver after each one.
-  void deliver_all() { deliver_all_except_to(0); }
+  void deliver_all() { deliver_all_except_to(0); }       // there is no node 0
   void deliver_all_except_to(NodeNumber isolated_node);  // drops packets to that node
   void drop_packets() { packets.clear(); }
   void drop_packets_to(NodeNumber node);
@@ -155,8 +158,8 @@ class VnodeHarness {
   // ---- time
   uint64_t now_ms(NodeNumber node);  // the later of the node's wall clock and HLC
   void advance_time(uint64_t ms);    // all clocks
-  void skew_wall_clock(NodeNumber node,
-                       int64_t ms);  // one node's wall clock; not its monotonic clock
+  // Shifts one node's wall clock, but not its monotonic clock.
+  void skew_wall_clock(NodeNumber node, int64_t ms);
   // Sets all wall clocks to the same time, no earlier than any past wall clock reading or HLC.
   void align_clocks();
   // Each calls the Vnode function of the same name.

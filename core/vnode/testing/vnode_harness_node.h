@@ -1,4 +1,5 @@
-// One node of a VnodeHarness: its vnode and a fake Env.
+// One node of a VnodeHarness, which tests the replicas of one partition: its vnode, a fake Env, and
+// the state that a shard would provide. Messages are appended to a list that the test controls.
 #pragma once
 
 #include <optional>
@@ -15,7 +16,7 @@
 namespace vordb::sim {
 
 // The placement (a partition combined with a replication factor) of every vnode in the harness.
-inline constexpr PlacementId kPlacement{3, 0};
+inline constexpr PlacementId kPlacement{.n = 3, .partition = 0};
 
 class ManualClock : public Clock {
  public:
@@ -44,6 +45,7 @@ class PacketNetwork : public NullNetwork {
   PacketNetwork(NodeNumber from, std::vector<VnodeHarness::Packet>& packets)
       : from_(from), packets_(packets) {}
   void send(NodeNumber to, const pb::PeerMessage& message) override {
+    // The full form has no abbreviated fields, so that tests can inspect and edit the message.
     packets_.push_back({from_, to, in_full_form(message).SerializeAsString()});
   }
   void send_to(std::string_view, const pb::PeerMessage&) override {
@@ -71,9 +73,9 @@ struct VnodeHarness::Node {
   CountingTelemetry telemetry;
   const Knobs& knobs;
   Env env{clock, network, disk, random, telemetry, knobs};
-  uint64_t boot = 0;
-  uint64_t incarnation = kFirstEpoch;
-  KeyCache cache{0};  // replaced in start()
+  uint64_t boot = 0;                   // the number of starts
+  uint64_t incarnation = kFirstEpoch;  // the configuration epoch that admitted the disk
+  KeyCache cache{0};                   // replaced in start()
   std::vector<Envelope> outbox;
   std::vector<PlacementId> vnodes_to_flush;
   vnode::HlcUpperBound hlc_upper_bound;
@@ -84,20 +86,13 @@ struct VnodeHarness::Node {
   std::optional<vnode::Vnode> vnode;
 
   vnode::Turn turn(const NodeOptions& options) {
-    return {env,
-            configuration,
-            options,
-            cache,
-            0,
-            outbox,
-            vnodes_to_flush,
-            hlc_upper_bound,
-            incoming_snapshots,
-            metrics,
-            background_limits};
+    return {env,         configuration,    options,         cache,
+            /*shard=*/0, outbox,           vnodes_to_flush, hlc_upper_bound, incoming_snapshots,
+            metrics,     background_limits};
   }
 };
 
+// Calls `body` with the node's vnode and a Turn, and records the replies.
 template <typename Step>
 void VnodeHarness::step(NodeNumber number, Step&& body) {
   Node& node = at(number);

@@ -1,4 +1,5 @@
-// Helpers that delay, deliver or drop the packets of a VnodeHarness.
+// Helpers that delay, deliver or drop the packets of a VnodeHarness, which runs one vnode per node
+// and queues their messages in `packets`.
 #pragma once
 
 #include <cstdint>
@@ -26,12 +27,13 @@ inline std::vector<VnodeHarness::Packet> take_matching(VnodeHarness& harness,
   return std::exchange(harness.packets, {});
 }
 
+// Removes and returns the packets for `to`, and drops all others.
 inline std::vector<VnodeHarness::Packet> take_packets(VnodeHarness& harness, uint32_t to) {
   return take_matching(harness, [to](const auto& packet, const auto&) { return packet.to == to; });
 }
 
-// Runs rounds in which only these two nodes communicate, and returns the first snapshot request of
-// `from` without delivering it.
+// Runs rounds of replication in which only these two nodes communicate, and returns the first
+// request of `from` for a snapshot (full copy) without delivering it.
 inline VnodeHarness::Packet first_pull(VnodeHarness& harness, uint32_t from, uint32_t to) {
   std::vector<VnodeHarness::Packet> found;
   const auto is_endpoint = [&](uint32_t node) { return node == from || node == to; };
@@ -45,8 +47,8 @@ inline VnodeHarness::Packet first_pull(VnodeHarness& harness, uint32_t from, uin
   return found[0];
 }
 
-// Gives node 2 an unstripped entry: one whose stored causal context references a mutation of node 1
-// that node 2 lacks. Returns the packets that carry that mutation.
+// Gives node 2 an *unstripped* entry: one that must store which dots it has seen, because node 2
+// lacks an earlier mutation of node 1. Returns the packets that carry that mutation.
 inline std::vector<VnodeHarness::Packet> make_unstripped_entry(VnodeHarness& harness) {
   harness.add(1, "s", {"first"});
   harness.run_until_idle(1);

@@ -1,5 +1,5 @@
 // An in-memory copy of one vnode's records, in their on-disk format. Tests build replication
-// messages and snapshot parts from it.
+// messages and the parts of snapshots (full copies of a vnode) from it.
 #pragma once
 
 #include <map>
@@ -21,15 +21,16 @@ struct VnodeRecords {
   VnodeRecords(PlacementId placement, Family family)
       : id(placement), data_family(family), dot_log(placement) {}
 
-  // Writes the vnode's state record and this clock.
+  // Writes the vnode's state record and this clock, the set of merged dots.
   void put_clock(const crdt::VnodeClock& clock) {
     CommitGroup group;
-    group.snapshot_clock = clock;
+    group.snapshot_clock = clock;  // marks every row of the clock as changed
     Batch batch;
     put_record(id, {}, &batch);
     put_clock_rows(id, clock, group, {}, &batch);
     apply(batch);
   }
+  // Writes the replication log record of a mutation of `key`.
   void put_dot(BucketId bucket, const std::string& key, const LoggedDot& dot) {
     CommitGroup group;
     dot_log.write(bucket, key, dot, data_family, group);
@@ -42,6 +43,7 @@ struct VnodeRecords {
     const std::string key = record_key(id, Table::kEntries, name);
     records[{data_family, key}] = encode_entry(key, entry);
   }
+  // Supports only puts.
   void apply(const Batch& batch) {
     batch.for_each([&](const Batch::Write& write) {
       records[{write.family, std::string(write.key)}] = std::string(write.value);

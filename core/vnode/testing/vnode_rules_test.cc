@@ -1,6 +1,15 @@
-// Tests for the rules of docs/internals/replication.md on timestamps, settling, retired
-// generations, seals and unstripped entries. Each history fails without its rule; the mutants
-// remove the rules one at a time.
+// Tests for the rules on timestamps, settling, retired generations, seals and unstripped entries.
+// Each test fails if its rule is removed.
+//
+// Each owner *announces* its *clock* (the set of dots that it has merged, or *settled*), a
+// timestamp from its hybrid logical clock (HLC), and its *fence*, the latest *generation* of each
+// node. A vnode takes a new generation at each start, which *retires* the earlier ones. Owners
+// *seal* a retired generation by treating its lost dots as merged. An entry is *unstripped* while
+// it stores a *context*: dots that it has seen beyond the gap-free prefix (*base*) of the clock.
+//
+// VnodeHarness runs one vnode per node. Its run_until_idle() commits a node's work, quiesce() runs
+// rounds of replication, and wipe() replaces a node's disk with an empty one.
+// Rules such as D4 are in docs/internals/replication.md, and those such as C12 in membership.md.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -78,7 +87,7 @@ TEST_CASE("D5: a dot that arrives without one of its entries is requested again"
 // Node 1 announces that the sender's generation is retired while the merge of the late addition
 // still waits for a read.
 TEST_CASE("D8: a merge that waits for the disk is discarded if its sender is retired meanwhile") {
-  VnodeHarness harness(3, 0);
+  VnodeHarness harness(3, /*cache_bytes=*/0);
   harness.quiesce();
   harness.add(3, "s", {"first"});
   harness.run_until_idle(3);
@@ -93,6 +102,7 @@ TEST_CASE("D8: a merge that waits for the disk is discarded if its sender is ret
   harness.deliver(0);
   harness.wipe(3);
   harness.run_until_idle(3);
+  // Node 1 commits, but its read stays pending.
   const auto commit = [&](uint32_t node) {
     if (node != 1) return harness.run_until_idle(node);
     harness.flush(1);
@@ -212,7 +222,7 @@ TEST_CASE("D9: a seal covers dots that only unstripped contexts reference") {
 // The bucket of the unstripped entry is dropped, so the seals are the only trace of the lost dot.
 TEST_CASE("D9: a lagging owner seals up to the same counter as the owners that have stripped") {
   VnodeHarness harness(3);
-  const BucketId bucket = harness.create_bucket(BucketType::kOrswot, 0);
+  const BucketId bucket = harness.create_bucket(BucketType::kOrswot, /*ttl_seconds=*/0);
   for (const uint32_t node : kNodes) harness.apply_configuration(node);
   make_context_with_lost_dot(harness, bucket);
   harness.run_rounds(8, [](const auto& p, const auto& m) {
@@ -231,7 +241,7 @@ TEST_CASE("D9: a lagging owner seals up to the same counter as the owners that h
 // Node 3 has announced a write but not sent its data, so neither a seal nor a merge can trigger the
 // retry.
 TEST_CASE("D6: a strip whose read failed is retried without further writes") {
-  VnodeHarness harness(3, 0);
+  VnodeHarness harness(3, /*cache_bytes=*/0);
   harness.quiesce();
   harness.put(3, "k", "v");
   harness.run_until_idle(3);
@@ -304,6 +314,7 @@ TEST_CASE("D2: a log record is not trimmed before its dot is durable on the othe
 TEST_CASE("D2: an idle owner writes nothing, except once when a peer waits for its timestamp") {
   VnodeHarness harness(3);
   harness.quiesce(8);
+  // Returns the number of batches that node 1 commits in 5 s.
   const auto writes = [&] {
     int writes = 0;
     for (int i = 0; i < 50; ++i) {
@@ -316,6 +327,8 @@ TEST_CASE("D2: an idle owner writes nothing, except once when a peer waits for i
     return writes;
   };
   CHECK(writes() == 0);
+  // To collect this tombstone, node 2 needs a later timestamp from node 1, which must first raise
+  // the bound on its timestamps on disk.
   harness.erase(2, "k", kDefaultLww);
   harness.run_until_idle(2);
   harness.drop_packets();
@@ -347,6 +360,7 @@ TEST_CASE("D1: readers and coordinators see a write only once it is durable") {
   CHECK(!harness.is_acked_by(two, 3));
 }
 
+// The partition version changes with the owners, here when node 3 leaves them.
 TEST_CASE("C12: a write that becomes durable after a version change is not acknowledged") {
   for (const bool version_changes : {false, true}) {
     CAPTURE(version_changes);
@@ -370,7 +384,7 @@ TEST_CASE("C12: a write that becomes durable after a version change is not ackno
 TEST_CASE("D15: entries of a bucket that the receiver does not have yet are sent again") {
   VnodeHarness harness(3);
   harness.quiesce();
-  const BucketId bucket = harness.create_bucket(BucketType::kOrswot, 0);
+  const BucketId bucket = harness.create_bucket(BucketType::kOrswot, /*ttl_seconds=*/0);
   for (const uint32_t node : {1, 3}) harness.apply_configuration(node);
   harness.add(1, "s", {"e"}, bucket);
   harness.run_until_idle(1);

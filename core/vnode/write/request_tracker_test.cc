@@ -1,3 +1,4 @@
+// Tests the detection of duplicate write requests. An ID is a (node, shard, operation) triple.
 #include "core/vnode/write/request_tracker.h"
 
 #include <doctest/doctest.h>
@@ -12,6 +13,7 @@ TEST_CASE("coordinator requests: duplicates are detected, and the oldest ids are
   CHECK_FALSE(requests.try_record(2, 0, 1));
   CHECK(requests.try_record(3, 0, 1));
   CHECK(requests.try_record(2, 1, 1));
+  // With the three IDs above, this records one more than the history holds.
   for (uint64_t op = 2; op <= RequestTracker::kHistorySize - 1; ++op) {
     CHECK(requests.try_record(2, 0, op));
     requests.check_invariants();

@@ -21,6 +21,10 @@ KeyTask Writer::make_task(KeyMutation&& mutation) {
   return {mutation.bucket, mutation.key_hash, mutation.key, MutateTask{std::move(mutation)}};
 }
 
+// The function is re-entered from the top after each disk read or other wait, and `task` holds the
+// progress. A deletion or purge of a large key also runs it once per page of entries. Each page is
+// a *step* with its own dot and batch, as in `is_last_step`. The numbers below mark *stages*.
+// NOLINTNEXTLINE(readability-function-size): shows all stages of a write in one place
 TaskStatus Writer::write(KeyTask& task, TaskInput input) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
   KeyMutation& mutation = mutate.mutation;
@@ -34,31 +38,43 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
   // 2. Load the entries that it depends on, and check that it can be applied to them.
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   if (!input.read_result) plan(task, bucket);
+  // Disk wait: the task resumes with the result of the read.
   if (KeyLoader(*this).load(task, input) == LoadProgress::kWaiting) return TaskStatus::kWaiting;
+  // Stored result: this is a retry of a mutation that was already applied.
   if (task.load.stored_result && bucket && is_loaded(task)) return repeat_result(task);
+  // Duplicate without a stored result: only the original message gets a reply.
   if (mutate.is_duplicate) return TaskStatus::kFinished;
+  // Rejection: for example, the bucket is gone, a read failed or the request timed out.
   if (auto error = execution_error(task, bucket)) return reject(mutate, *std::move(error));
   const types::DataType& type = types::data_type(*bucket);
+  // Budget wait: the shard has too much uncommitted data from commands such as APPEND.
   if (task.load.is_deferred || must_wait_for_budget(mutation, type)) return wait_for_commit(task);
   const types::LoadedKey key = KeyLoader::loaded_key(task);
   const auto has_applied = [&](const crdt::CausalPast& past) { return vnode.has_applied(past); };
+  // Rejection by the data type: the loaded entries are insufficient.
   if (auto error = type.check(mutation, key,
-                              {!mutate.resume_after_subkey, vnode.is_sole_owner(), has_applied})) {
+                              {.is_first_step = !mutate.resume_after_subkey,
+                               .is_sole_owner = vnode.is_sole_owner(),
+                               .has_applied = has_applied})) {
     KeyLoader::discard(task);
     return reject(mutate, *std::move(error));
   }
   const Hlc hlc = vnode.time.tick(turn.env.clock.now());
   VORDB_ASSERT(hlc > mutation.min_hlc || hlc.word == Hlc::kMaxWord,
                "a mutation must follow the timestamps that its node has shown (D19)");
+  // The meta entry holds the expiration time of a set or counter. This is null unless it passed.
   const Entry* expired_meta = bucket->has_expiry_entries() && !mutate.is_purged
                                   ? types::expired_meta(key.state, hlc.ms())
                                   : nullptr;
+  // Read first: the coordinator must fetch writes that this owner may lack, and then retry.
   if (mutation.checks_node_context && may_lack_writes(mutate, *bucket, expired_meta))
     return request_read(std::move(mutation));
+  // Purge: the old entries of an expired key go first, or the write would revive them.
   if (mutate.is_purging || (expired_meta && !types::is_removal(mutation.operation)))
     return purge_expired_key(task, type, hlc);
 
-  // 3. Apply it to the entries in memory. This may move its value, which the fingerprint covers.
+  // 3. Apply it to the entries in memory. The request's fingerprint, a hash that detects the reuse
+  // of an idempotency key, is computed first, because apply() may move the value out of `mutation`.
   ChangeWriter changes(*this);
   const types::Stamp stamp = changes.next_stamp(hlc);
   std::optional<KeyedResult> result;
@@ -68,8 +84,12 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
     result = {mutation.request_token, StoredResult{stamp.dot, hlc, request_fingerprint(mutation)}};
   }
   types::Edit edit = type.apply(mutation, key,
-                                {*bucket, stamp, mutate.resume_after_subkey, !mutate.dots.empty(),
-                                 vnode.is_sole_owner(), task.load.seed});
+                                {.bucket = *bucket,
+                                 .stamp = stamp,
+                                 .resume_after = mutate.resume_after_subkey,
+                                 .has_earlier_edits = !mutate.dots.empty(),
+                                 .is_sole_owner = vnode.is_sole_owner(),
+                                 .seed = task.load.seed});
   if (edit.error) {
     KeyLoader::discard(task);
     return reject(mutate, *std::move(edit.error));
@@ -87,7 +107,9 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
   const bool has_effect = !edit.changes.empty();
   if (!is_last_step) result.reset();
   if (result) result->second.is_noop = !has_effect;
-  edit.is_purge |= !is_last_step;  // so that a causal delta never omits an earlier step
+  // An earlier step of a deletion is no purge, but is marked as one because it needs the same
+  // treatment: a repair must never send a later write of the key without it (D3).
+  edit.is_purge |= !is_last_step;
   std::optional<LoggedDot> committed;
   if (has_effect || result) {
     committed = changes.commit(task, type, edit, stamp, std::move(result));
@@ -104,11 +126,13 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
     const bool is_awaited = is_last_step && has_effect;
     std::optional<AckRequest> ack_request;
     if (is_awaited && mutation.wants_acks) {
-      const NodeNumber coordinator = mutation.from == 0 ? vnode.self.node : mutation.from;
+      const bool is_local = mutation.from == 0;
+      const NodeNumber coordinator = is_local ? vnode.self.node : mutation.from;
       ack_request = {{mutation.op, coordinator, mutation.shard}, mutation.partition_version};
     }
-    changes.replicate(task, *std::move(committed), ack_request,
-                      follows_purge(task, edit) || (is_awaited && mutate.dots.size() > 1));
+    const bool needs_dependencies =
+        follows_purge(task, edit) || (is_awaited && mutate.dots.size() > 1);
+    changes.replicate(task, *std::move(committed), ack_request, needs_dependencies);
   }
 
   if (is_last_step) return TaskStatus::kFinished;
@@ -123,6 +147,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
 bool Writer::try_admit(KeyTask& task) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& mutation = mutate.mutation;
+  // Only the network duplicates messages, and `from` is 0 for a coordinator on this node.
   mutate.is_duplicate = mutation.from != 0 &&
                         !state_.requests_.try_record(mutation.from, mutation.shard, mutation.op);
   if (mutate.is_duplicate && mutation.request_token.empty()) return false;
@@ -176,7 +201,8 @@ bool Writer::has_timed_out(const MutateTask& mutate) const {
   return mutate.dots.empty() && turn.env.clock.monotonic_us() > mutate.deadline_us;
 }
 
-// The budget is released when earlier batches become durable.
+// The budget limits the shard's uncommitted bytes from mutations that write much more than their
+// requests contain. It is released when earlier batches become durable.
 bool Writer::must_wait_for_budget(const KeyMutation& mutation, const types::DataType& type) const {
   return turn.background_limits.expansions.is_exhausted(turn.env.clock.monotonic_us()) &&
          type.may_expand(mutation);
@@ -197,9 +223,12 @@ void Writer::plan(KeyTask& task, const Bucket* bucket) {
   loader.plan(task,
               mutate.is_purging
                   ? type.plan_purge(mutate.resume_after_subkey)
-                  : type.plan_write(mutation, {*bucket, mutate.resume_after_subkey,
-                                               vnode.allows_blind_writes(), turn.env.random}));
+                  : type.plan_write(mutation, {.bucket = *bucket,
+                                               .resume_after = mutate.resume_after_subkey,
+                                               .allows_blind_writes = vnode.allows_blind_writes(),
+                                               .random = turn.env.random}));
   if (!mutation.request_token.empty()) task.load.request_token = mutation.request_token;
+  // Searches the replication log for purges of the key, for follows_purge().
   if (bucket->has_expiry_entries() && vnode.log.has_purges() && !vnode.is_sole_owner()) {
     task.load.probes.push_back(vnode.log.purge_range(task.bucket, task.key));
     task.load.is_log_checked = true;
@@ -236,6 +265,7 @@ bool Writer::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
                              const Entry* expired_meta) const {
   const KeyMutation& m = mutate.mutation;
   if (mutate.is_purging || mutate.is_purged || mutate.resume_after_subkey) return false;
+  // A renewal is a write on another owner that has extended the TTL.
   const bool may_be_renewed =
       expired_meta &&
       !vnode.has_all_renewals(bucket, Hlc::from_ms(crdt::meta_expiry_ms(*expired_meta)),
@@ -253,14 +283,17 @@ bool Writer::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
 // is kept until the write renews it; otherwise an element that arrives late would never expire.
 TaskStatus Writer::purge_expired_key(KeyTask& task, const types::DataType& type, Hlc hlc) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
-  if (!std::exchange(mutate.is_purging, true)) return write(task, {});  // loads the first page
+  if (!mutate.is_purging) {
+    mutate.is_purging = true;
+    return write(task, {});  // loads the first page
+  }
   ChangeWriter changes(*this);
   const types::Stamp stamp = changes.next_stamp(hlc);
   types::Edit edit = type.purge(KeyLoader::loaded_key(task), stamp, vnode.stable_time.local);
   if (!edit.changes.empty()) {
     edit.is_purge = edit.is_purge || edit.resume_after;
-    changes.replicate(task, changes.commit(task, type, edit, stamp), std::nullopt,
-                      follows_purge(task, edit));
+    changes.replicate(task, changes.commit(task, type, edit, stamp), /*ack_request=*/std::nullopt,
+                      /*needs_dependencies=*/follows_purge(task, edit));
     mutate.dots.push_back(stamp.dot);
   }
   mutate.resume_after_subkey = std::move(edit.resume_after);
@@ -282,7 +315,8 @@ bool Writer::follows_purge(const KeyTask& task, const types::Edit& edit) const {
                             ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::is_purge));
 }
 
-// Once the mutation has changed the key, its coordinator is told regularly to keep waiting.
+// Once the mutation has changed the key, its coordinator is told to keep waiting whenever a quarter
+// of the timeout has elapsed.
 TaskStatus Writer::wait_for_commit(KeyTask& task) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
   const uint64_t now_us = turn.env.clock.monotonic_us();
@@ -308,6 +342,7 @@ void Writer::acknowledge(KeyTask& task, const Dot& dot, Hlc hlc) {
 std::string Writer::make_reply_token(const KeyTask& task, Hlc hlc) const {
   const MutateTask& mutate = std::get<MutateTask>(task.action);
   if (is_redis(mutate.mutation.operation)) return {};
+  // The common case is encoded without building a CausalToken.
   if (mutate.dots.size() == 1 && !mutate.mutation.causal_context && !task.load.stored_result)
     return encode_token(vnode.id, hlc, mutate.dots[0]);
   CausalToken seen;
@@ -349,6 +384,7 @@ TaskStatus Writer::request_read(KeyMutation&& mutation) {
   reply.needs_read = true;
   reply.context = encode_token(covering_token(vnode.id, std::move(required)));
   Envelope envelope = to_coordinator(vnode.self.node, mutation, std::move(reply));
+  // A local coordinator gets the mutation back for the retry.
   if (is_local)
     std::get<KeyMutationReply>(envelope.message).mutation = Box<KeyMutation>(std::move(mutation));
   turn.outbox.push_back(std::move(envelope));

@@ -1,6 +1,12 @@
-// Executes clients' mutations. write() has all steps of a mutation. The bucket's data type
+// Executes clients' mutations. write() has all stages of a mutation. The bucket's data type
 // (core/types/data_type.h) decides which entries to load and how they change.
-// Rules such as D17 are in docs/internals/replication.md, and those such as C12 in membership.md.
+//
+// A mutation with an idempotency key (`request_token`) stores its result, with which retries are
+// answered (D17). A *purge* removes the old entries of an expired key before it is written again
+// (D12). A *causal token* tells a client which writes it has seen. The *node context* lists the
+// writes that the coordinator's node has shown to any client, which a removal must observe (D19).
+// Timestamps come from a hybrid logical clock (HLC).
+// Rules such as D17 are in docs/internals/replication.md.
 #pragma once
 
 #include <optional>
