@@ -1,3 +1,10 @@
+// Tests the fence, a table of each node's latest replica ID, and the seals. A replica ID is {node,
+// incarnation (disk), generation (start)}. IDs are ordered by these fields, and all but a node's
+// latest are retired.
+//
+// Sealing a retired ID closes the gaps that its lost mutations have left in the clock (the set of
+// merged dots), by raising its base, the counter up to which all dots are present. The dots that
+// this adds are void.
 #include "core/vnode/peers/fence.h"
 
 #include <doctest/doctest.h>
@@ -80,6 +87,7 @@ TEST_CASE("fence: replicas of non-members are retired") {
 TEST_CASE("seals: without_voids() removes the dots that a seal added to the clock") {
   const ReplicaId old_replica{2, 16, 1};
   const ReplicaId live_replica{1, 16, 1};
+  // Dot 3 of the old replica is lost.
   VnodeClock clock;
   clock.raise_base(live_replica, 7);
   clock.raise_base(old_replica, 2);

@@ -15,7 +15,7 @@ uint32_t announcement_hash(const PeerView& view) {
   add_fields(view.retired_contexts, fingerprint);
   add_fields(view.sealed_counters, fingerprint);
   const auto [high, low] = fingerprint.digest();
-  return uint32_t(high ^ (low >> 32)) | 1;
+  return uint32_t(high ^ (low >> 32)) | 1;  // 0 is reserved for "no announcement"
 }
 
 crdt::VnodeClock PeerView::covered_dots() const {

@@ -31,8 +31,8 @@ struct PeerView {
   // For each retired replica, the highest counter that the owner's entries still refer to in their
   // causal contexts. The counter of a seal must not be lower.
   crdt::VersionVector retired_contexts;
-  uint64_t epoch = 0;              // configuration epoch at the sender
-  uint64_t partition_version = 0;  // partition version at the sender
+  uint64_t epoch = 0;              // sequence number of the sender's configuration
+  uint64_t partition_version = 0;  // epoch of the last change of owners that it knows
   bool is_activated = false;       // the owner has learned `fence` from its peers and is active
   bool is_complete = false;        // the owner has a full copy of the partition (D16)
   uint32_t content_hash = 0;       // announcement_hash()

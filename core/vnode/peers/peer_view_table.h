@@ -43,7 +43,7 @@ class PeerViewTable {
 
   // Returns the node's announcement if it is current, otherwise null.
   const PeerView* find_current(NodeNumber node, const PeerContext& context) const;
-  // Whether every node in Roles::receivers has announced the dot.
+  // Whether every other current or future owner (Roles::receivers) has announced the dot.
   bool all_have_dot(const crdt::Dot& dot, const PeerContext& context) const;
   // Returns `base` with each replica's counter lowered to the point up to which all `nodes` have
   // announced every dot (D15).

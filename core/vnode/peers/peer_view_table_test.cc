@@ -1,3 +1,11 @@
+// Tests the table of the other owners' latest announcements (status reports), and the stable time
+// that is derived from them.
+//
+// A replica ID is {node, incarnation (disk), generation (start)}. The fence holds each node's
+// latest ID, and earlier IDs are retired. The partition version identifies the set of owners. An
+// announcement has the sender's clock (its merged dots) and a timestamp `hlc`, up to which the
+// clock has all the sender's mutations. The local stable time is the timestamp up to which this
+// vnode has all owners' mutations, and the global one is the minimum over the owners.
 #include "core/vnode/peers/peer_view_table.h"
 
 #include <doctest/doctest.h>
@@ -72,7 +80,7 @@ TEST_CASE("peers: announcements of one generation are ordered by timestamp") {
   next_generation.replica.generation = 2;
   CHECK(c.peers.update(next_generation));
   CHECK(c.peers.find(2)->hlc == Hlc{100});
-  c.peers.update_times(2, Hlc{150}, Hlc{50}, 7);
+  c.peers.update_times(2, /*hlc=*/Hlc{150}, /*stable=*/Hlc{50}, /*epoch=*/7);
   CHECK(c.peers.find(2)->hlc == Hlc{150});
   CHECK(c.peers.find(2)->stable_time == Hlc{50});
   c.peers.retain_peers({3});
@@ -110,7 +118,7 @@ TEST_CASE("peers: all_have() requires an announcement from each receiver's curre
   view.clock.add(dot);
   c.peers.update(view);
   CHECK(c.peers.all_have_dot(dot, c.context()));
-  // A sealed dot counts too, although the owner has no data for it.
+  // A sealed dot (declared merged because it was lost) counts too, although it has no data.
   view.clock = {};
   view.sealed_counters.raise(dot);
   view.hlc = Hlc{200};
@@ -132,6 +140,7 @@ TEST_CASE("peers: agreement requires the same fence and the same member removals
     view.fence.raise({1, 16, 9});
     c.peers.update(view);
   }
+  // The announcements were made at configuration epoch 0.
   SUBCASE("an announcement predates a removal") { c.configuration.removed_epoch = 30; }
   CHECK(!c.peers.agreeing_views(c.context()));
 }
@@ -146,16 +155,16 @@ TEST_CASE("stable time: advances to the lowest announced time once all announced
   three.stable_time = Hlc{70};
   StableTime time;
   VnodeClock durable;
-  time.advance(Hlc{90}, durable, {&two, &three});
-  CHECK(time == StableTime{});
+  time.advance(/*own_hlc=*/Hlc{90}, durable, {&two, &three});
+  CHECK(time == StableTime{});  // node 2's dot is not merged yet
   durable.add({two.replica, 1});
-  time.advance(Hlc{90}, durable, {&two, &three});
+  time.advance(/*own_hlc=*/Hlc{90}, durable, {&two, &three});
   CHECK(time.local == Hlc{80});
   CHECK(time.global == Hlc{40});
   // Neither time decreases.
   two.hlc = Hlc{10};
   two.stable_time = Hlc{5};
-  time.advance(Hlc{90}, durable, {&two, &three});
+  time.advance(/*own_hlc=*/Hlc{90}, durable, {&two, &three});
   CHECK(time.local == Hlc{80});
   CHECK(time.global == Hlc{40});
 }
@@ -164,7 +173,7 @@ TEST_CASE("stable time: an owner's own pending mutation holds it back") {
   Fixture c;
   const PeerView two = c.view(2);
   StableTime time;
-  time.advance(Hlc{60}, VnodeClock{}, {&two});
+  time.advance(/*own_hlc=*/Hlc{60}, VnodeClock{}, {&two});
   CHECK(time.local == Hlc{60});
 }
 
@@ -174,14 +183,14 @@ TEST_CASE("stable time: the global time stays at or below the local one, whateve
   two.hlc = Hlc{50};
   two.stable_time = Hlc{80};
   StableTime time;
-  time.advance(Hlc{90}, VnodeClock{}, {&two});
+  time.advance(/*own_hlc=*/Hlc{90}, VnodeClock{}, {&two});
   CHECK(time.local == Hlc{50});
   CHECK(time.global == Hlc{50});
 }
 
 TEST_CASE("stable time: for a sole owner all durable data is globally stable") {
   StableTime time;
-  time.advance(Hlc{60}, VnodeClock{}, {});
+  time.advance(/*own_hlc=*/Hlc{60}, VnodeClock{}, {});
   CHECK(time.local == Hlc{60});
   CHECK(time.global == Hlc{60});
 }

@@ -1,5 +1,8 @@
 // Stable time (D10): the watermark up to which all mutations have been merged, at this vnode and at
-// all owners. The garbage collector deletes only older data.
+// all owners. The garbage collector deletes only older data. Times are hybrid logical clock (HLC)
+// timestamps. Each owner reports its clock (its merged dots) with a timestamp up to which that
+// clock has all its own mutations. Once all reported dots are merged here, the lowest of these
+// timestamps is stable.
 // Labels such as D10 refer to rules in docs/internals/replication.md.
 #pragma once
 

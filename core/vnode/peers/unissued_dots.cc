@@ -9,6 +9,7 @@ namespace vordb::vnode {
 
 namespace {
 
+// Searches each kind of message field for a dot of `self` with a counter above `highest`.
 struct UnissuedDots {
   crdt::ReplicaId self;
   uint64_t highest = 0;
@@ -22,6 +23,7 @@ struct UnissuedDots {
     return dot.counter() > highest && is_self(dot.replica());
   }
 
+  // A set of one replica's counters: all up to `base`, plus single values and bounds of ranges.
   bool found_in(const pb::ReplicaClock& replica) const {
     if (!is_self(replica.replica())) return false;
     const auto is_unissued = [&](uint64_t counter) { return counter > highest; };

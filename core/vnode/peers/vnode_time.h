@@ -1,6 +1,7 @@
-// The hybrid logical clock (HLC) of a vnode, and the timestamp that it may announce to its peers.
-// Announcing a timestamp guarantees that every mutation of this vnode outside the announced vnode
-// clock, including future ones, has a higher timestamp (D2).
+// The hybrid logical clock (HLC) of a vnode, and the timestamp that it may announce to its peers
+// along with the set of mutations that it has merged. Announcing a timestamp guarantees that every
+// mutation of this vnode outside that set, including future ones, has a higher timestamp (D2).
+// Peers rely on this to collect garbage.
 // Labels such as D2 refer to rules in docs/internals/replication.md.
 #pragma once
 
@@ -26,12 +27,14 @@ class VnodeTime {
   }
   // Records a timestamp from another node or a client. Later mutations get a higher one (D4).
   void observe(Hlc timestamp, const Instant& now) { clock_.observe(timestamp, now); }
+  // Advances to the current time and returns it. Unlike tick(), it may repeat a timestamp.
   Hlc advance(const Instant& now) { return clock_.advance(now); }
   // Ensures that later mutations follow a read that evaluated expiry at `now_ms` (D14).
   Hlc observe_read(uint64_t now_ms, const Instant& now) {
     observe(Hlc::from_ms(now_ms), now);
     return advance(now);
   }
+  // Returns the result of advance() without modifying the clock.
   Hlc at(const Instant& now) const { return clock_.at(now); }
   Hlc last() const { return clock_.last(); }
 

@@ -1,3 +1,7 @@
+// Tests the hybrid logical clock of a vnode. A timestamp that it announces to its peers promises
+// that all its uncommitted and future mutations have higher ones, even after a restart (D2).
+// announce() takes the lowest uncommitted timestamp and the persisted upper bound on the clock.
+// Labels such as D2 refer to rules in docs/internals/replication.md.
 #include "core/vnode/peers/vnode_time.h"
 
 #include <doctest/doctest.h>
@@ -10,7 +14,7 @@ using vordb::vnode::VnodeTime;
 
 namespace {
 
-constexpr Hlc kNone{UINT64_MAX};
+constexpr Hlc kNone{UINT64_MAX};  // no limit
 
 Instant at_ms(uint64_t ms) { return {ms, ms * 1000}; }
 
@@ -27,7 +31,7 @@ TEST_CASE(
     "D2: a mutation's timestamp exceeds the announced time even if the wall clock steps back") {
   VnodeTime time;
   const Hlc announced = time.announce(kNone, kNone, at_ms(5000));
-  CHECK(time.tick({10, 5'000'000}) > announced);
+  CHECK(time.tick({.wall_ms = 10, .monotonic_us = 5'000'000}) > announced);
 }
 
 TEST_CASE("vnode time: a mutation's timestamp exceeds all observed timestamps") {

@@ -10,8 +10,10 @@ namespace vordb::vnode {
 
 void AckSender::acknowledge_merge(const AckWaiter& waiter, bool is_rejected) {
   if (is_rejected) {
-    send_ack(waiter, true);
+    send_ack(waiter, /*is_rejected=*/true);
   } else if (CommitGroup* newest = vnode.uncommitted.newest_group()) {
+    // Batches become durable in order. Even a merge that changed nothing must wait, because an
+    // earlier copy of its data may be in a pending batch.
     newest->acks.push_back(waiter);
   } else {
     acknowledge_durable(waiter);

@@ -1,5 +1,6 @@
 // Tells a request's coordinator that data from another owner has become durable here, so that this
-// owner counts toward the request's quorum.
+// owner counts toward the request's quorum. An acknowledgement is valid only under the request's
+// partition version, which identifies the set of owners.
 // Labels such as C12 refer to rules in docs/internals/membership.md.
 #pragma once
 
@@ -17,11 +18,14 @@ class AckSender : Component {
   // `is_rejected` is set, sends a rejection immediately instead.
   void acknowledge_merge(const AckWaiter& waiter, bool is_rejected);
   // Acknowledges data that is already durable, or rejects it if the partition's owners have changed
-  // since it was sent (C12). If the sender has a newer configuration, the acknowledgement is
-  // delayed until this node has it too.
+  // since it was sent (C12). If the sender has a newer partition version, the acknowledgement is
+  // *early*, and is delayed until this node has that version too. If the queue of delayed
+  // acknowledgements is full, a rejection is sent instead.
   void acknowledge_durable(const AckWaiter& waiter);
-  // Sends the acknowledgements that were delayed until the configuration changed.
+  // Retries the delayed acknowledgements. Call when the configuration has changed.
   void send_delayed_acks();
+  // Sends immediately, without waiting for the disk. Unless `is_rejected` is set, the caller must
+  // know that the data is durable and that the partition version matches.
   void send_ack(const AckWaiter& waiter, bool is_rejected);
 
  private:

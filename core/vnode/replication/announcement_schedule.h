@@ -1,5 +1,6 @@
-// Tracks which of this vnode's announcements (reports of its vnode clock and status to the other
-// owners) were sent and which are pending.
+// Tracks which of this vnode's announcements were sent and which are pending. An announcement
+// reports the vnode's status and the mutations that it has merged to the other owners (its peers),
+// which then resend the mutations that it lacks.
 #pragma once
 
 #include <cstdint>
@@ -40,7 +41,7 @@ class AnnouncementSchedule {
 
  private:
   bool is_urgent_ = true;
-  uint32_t content_hash_ = 0;
+  uint32_t content_hash_ = 0;  // 0 before the first broadcast; no announcement hashes to 0
   NodeNumber ack_peer_ = 0;
   std::set<NodeNumber> requested_peers_;
   VORDB_FIELDS(AnnouncementSchedule, is_urgent_, content_hash_, ack_peer_, requested_peers_)

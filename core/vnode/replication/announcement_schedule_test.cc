@@ -1,3 +1,6 @@
+// Tests the scheduling of announcements, a vnode's reports to the other owners (its peers). An
+// urgent announcement is sent immediately. An announcement also acknowledges gossip, the mutations
+// that a peer has resent. Peers are identified by node number, and 0 means none.
 #include "core/vnode/replication/announcement_schedule.h"
 
 #include <doctest/doctest.h>
@@ -18,10 +21,10 @@ TEST_CASE("own announcements: are urgent after a start and after a change of own
 TEST_CASE("own announcements: only the last broadcast is recorded") {
   AnnouncementSchedule announced;
   CHECK(announced.is_first_broadcast_pending());
-  announced.record_broadcast(7);
+  announced.record_broadcast(/*content_hash=*/7);
   CHECK_FALSE(announced.is_first_broadcast_pending());
   CHECK(announced.is_last_broadcast(7));
-  announced.record_broadcast(8);
+  announced.record_broadcast(/*content_hash=*/8);
   CHECK_FALSE(announced.is_last_broadcast(7));
 }
 

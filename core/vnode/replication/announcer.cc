@@ -9,6 +9,9 @@ namespace vordb::vnode {
 
 void Announcer::announce(std::span<const NodeNumber> to, bool request_reply,
                          bool request_catch_up) {
+  // Nothing is sent before the first durable batch, once the data is erased, or from a stale copy
+  // of a disk (superseded). Nor while results of idempotent requests are uncommitted, because the
+  // owner that takes over their deduplication would miss them (D17).
   if (!vnode.durable.has_batch || vnode.lifecycle.is_dropped() || vnode.is_superseded() ||
       vnode.has_pending_results())
     return;
@@ -38,16 +41,17 @@ void Announcer::announce_if_urgent() {
       vnode.has_pending_results())
     return;
   if (!vnode.durable.has_batch) {
-    open_group();
+    open_group();  // commits a first batch, so that there is a durable state to announce
     return;
   }
   if (turn.env.buggify(VnodeFaultPoint::kDelayAnnouncement)) return;
   state_.announcements_.clear_urgent();
-  announce(vnode.roles.peers, true);
+  announce(vnode.roles.peers, /*request_reply=*/true);
 }
 
 void Announcer::acknowledge_gossip() {
-  if (const NodeNumber to = state_.announcements_.take_ack_peer()) announce({&to, 1}, false);
+  if (const NodeNumber to = state_.announcements_.take_ack_peer())
+    announce({&to, 1}, /*request_reply=*/false);
 }
 
 std::optional<VnodeHeartbeat> Announcer::make_heartbeat(const SharedState& vnode,
@@ -55,31 +59,31 @@ std::optional<VnodeHeartbeat> Announcer::make_heartbeat(const SharedState& vnode
                                                         const Turn& turn) {
   if (vnode.is_erased() || !vnode.durable.has_batch || vnode.has_pending_results())
     return std::nullopt;
-  VnodeHeartbeat digest;
-  digest.content_hash = vnode.own_view(turn.configuration).content_hash;
-  if (!state.has_broadcast(digest.content_hash)) return std::nullopt;
-  digest.hlc = vnode.time.max_announceable(vnode.uncommitted.lowest_hlc(),
-                                           vnode.hlc_upper_bound(turn.hlc_upper_bound),
-                                           turn.env.clock.now());
-  digest.stable_time = vnode.stable_time.local;
-  digest.requested_stable_time = vnode.stable_time.pending_request();
-  return digest;
+  VnodeHeartbeat heartbeat;
+  heartbeat.content_hash = vnode.own_view(turn.configuration).content_hash;
+  if (!state.has_broadcast(heartbeat.content_hash)) return std::nullopt;
+  heartbeat.hlc = vnode.time.max_announceable(vnode.uncommitted.lowest_hlc(),
+                                              vnode.hlc_upper_bound(turn.hlc_upper_bound),
+                                              turn.env.clock.now());
+  heartbeat.stable_time = vnode.stable_time.local;
+  heartbeat.requested_stable_time = vnode.stable_time.pending_request();
+  return heartbeat;
 }
 
 void Announcer::tick() {
   state_.announcements_.begin_interval();
-  const bool fenced = vnode.status.is_activated;
-  if (!fenced ||
+  const bool is_inactive = !vnode.status.is_activated;
+  if (is_inactive ||
       !state_.announcements_.is_last_broadcast(vnode.own_view(turn.configuration).content_hash) ||
       turn.env.buggify(VnodeFaultPoint::kRepeatAnnouncement)) {
     announce(vnode.roles.peers,
-             !fenced || turn.env.buggify(VnodeFaultPoint::kRequestAnnouncementReply));
+             is_inactive || turn.env.buggify(VnodeFaultPoint::kRequestAnnouncementReply));
   }
 }
 
 void Announcer::announce_to_all() {
   if (vnode.is_erased() || vnode.is_sole_owner()) return;
-  announce(vnode.roles.peers, true);
+  announce(vnode.roles.peers, /*request_reply=*/true);
 }
 
 std::optional<Announcer::PeerUpdate> Announcer::receive(const pb::PeerMessage& message,
@@ -99,8 +103,10 @@ std::optional<Announcer::PeerUpdate> Announcer::receive(const pb::PeerMessage& m
   view.sealed_counters = vector_from_pb(announcement.sealed());
   for (const pb::ReplicaId& latest : announcement.fence()) view.fence.raise(from_pb(latest));
   view.content_hash = announcement_hash(view);
+  // The peer's garbage collection waits for this time, and announced timestamps can reach it only
+  // if the persisted bound on them does.
   turn.hlc_upper_bound.request(Hlc{announcement.requested_stable_hlc()});
-  if (announcement.wants_reply()) announce({&from.node, 1}, false);
+  if (announcement.wants_reply()) announce({&from.node, 1}, /*request_reply=*/false);
   const PeerView* previous = vnode.peers.find(from.node);
   update.is_first = vnode.peers.empty();
   for (const crdt::VnodeClock::Replica& replica : view.clock.replicas()) {
@@ -111,18 +117,19 @@ std::optional<Announcer::PeerUpdate> Announcer::receive(const pb::PeerMessage& m
   return update;
 }
 
-bool Announcer::try_apply_heartbeat(NodeNumber from, const VnodeHeartbeat& digest, uint64_t epoch) {
+bool Announcer::try_apply_heartbeat(NodeNumber from, const VnodeHeartbeat& heartbeat,
+                                    uint64_t epoch) {
   if (vnode.is_corrupt() || vnode.is_erased()) return false;
   if (!contains(vnode.roles.peers, from)) return false;
-  turn.hlc_upper_bound.request(digest.requested_stable_time);
+  turn.hlc_upper_bound.request(heartbeat.requested_stable_time);
   const PeerView* peer = vnode.peers.find(from);
-  if (!peer || peer->content_hash != digest.content_hash) {
+  if (!peer || peer->content_hash != heartbeat.content_hash) {
     // The peer's announcement was lost or is still in flight.
-    if (state_.announcements_.try_request(from)) announce({&from, 1}, true);
+    if (state_.announcements_.try_request(from)) announce({&from, 1}, /*request_reply=*/true);
     return false;
   }
   if (is_retired(peer->replica, vnode.status.fence, turn.configuration)) return false;
-  vnode.peers.update_times(from, digest.hlc, digest.stable_time, epoch);
+  vnode.peers.update_times(from, heartbeat.hlc, heartbeat.stable_time, epoch);
   return true;
 }
 

@@ -1,5 +1,12 @@
-// Tests that the per-item cost of repair and garbage collection is independent of the backlog (I8,
-// D18).
+// Tests a vnode with a backlog of missed mutations, garbage or requests that wait for the disk. Its
+// cost per item must be independent of the backlog (I8, D18), and overdue requests are dropped.
+//
+// Owners announce the dots that they have, and gossip (anti-entropy) resends the missing ones from
+// the dot log. An owner that lacks many requests them in batches, which is a catch-up. A gap is a
+// missing dot below a received one. An entry that arrives after a gap must store its context, the
+// dots that it has seen, which is stripped (removed) once the gap closes. quiesce(n) runs n rounds
+// of anti-entropy, one second apart. The limits cited below are in core/env/vnode_knobs.h.
+// Labels such as I8 and D18 refer to rules in docs/internals/replication.md.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -15,11 +22,12 @@ constexpr int kWrites = 3000;
 
 struct GossipCount {
   size_t dots = 0;
-  size_t largest = 0;
+  size_t largest = 0;  // the most dots in one message
   size_t snapshot_pulls = 0;
 };
 
-// Runs one round of announcements and counts the gossip that it causes.
+// Runs one round of announcements and counts the gossip that it causes. Node `down`, if not 0,
+// neither sends nor receives.
 GossipCount run_round(VnodeHarness& harness, NodeNumber down = 0) {
   GossipCount count;
   harness.run_rounds(1, [&](const VnodeHarness::Packet& packet, const pb::PeerMessage& message) {
@@ -63,7 +71,9 @@ TEST_CASE("D18: a backlog is sent once, in bounded batches, even for one hot key
   CHECK(harness.vnode(3).durable_clock() == harness.vnode(1).durable_clock());
   harness.quiesce(12);  // strips the contexts
   CHECK(harness.divergence() == "");
+  // A batch has 128 requested dots, plus up to 17 for a hot entry from each of the two writers.
   CHECK(count.largest < 200);
+  // Those extra dots may repeat, but a copy of the backlog from each peer would be 2 * kWrites.
   CHECK(count.dots < kWrites * 3 / 2);
   CHECK(count.snapshot_pulls == 0);
   CHECK_FALSE(harness.vnode(3).is_catching_up());
@@ -82,6 +92,7 @@ TEST_CASE("D6: the entries after a gap use bounded memory, and are stripped when
   SUBCASE("while the node runs") {}
   SUBCASE("after a restart") { harness.restart(2); }
   CHECK(harness.vnode(2).unstripped_entries() > 0);
+  // The in-memory index is limited to 128 KiB, or fewer than 700 entries at over 192 bytes each.
   CHECK(harness.vnode(2).unstripped_entries() < kWrites / 4);
   harness.quiesce(12);
   CHECK(harness.vnode(2).unstripped_entries() == 0);
@@ -113,7 +124,7 @@ TEST_CASE("D18: the writes of a node that is down are fetched from another while
   for (int round = 0; round < 3; ++round) {
     harness.increment(3, "other", 1);
     harness.run_until_idle(3);
-    run_round(harness, 1);
+    run_round(harness, /*down=*/1);
   }
   CHECK(harness.counter_value(3, "missed") == 100);
 }
@@ -137,6 +148,7 @@ TEST_CASE("D18: catch-up respects handoff_bytes_per_s") {
   harness.run_until_idle(1);
   harness.drop_packets();
   harness.quiesce(4);
+  // 4 s at 1 MB/s allow 40 values, and the last batch may exceed the rate by 1 MiB (11 values).
   CHECK(harness.entry_count(2) < 60);
   harness.quiesce(16);
   CHECK(harness.entry_count(2) == 100);
@@ -168,7 +180,7 @@ TEST_CASE("D18: a catch-up ends when its source stops responding") {
   harness.run_rounds(
       1, [](const VnodeHarness::Packet& packet, const auto&) { return packet.from == 1; });
   CHECK(harness.vnode(2).is_catching_up());
-  harness.advance_time(4000);
+  harness.advance_time(4000);  // a request times out after three sync intervals of 1 s
   harness.poll(2);
   CHECK_FALSE(harness.vnode(2).is_catching_up());
   harness.quiesce(1);
@@ -190,14 +202,16 @@ TEST_CASE("I8: one tick trims the dot log, and one sweep deletes all expired key
   CHECK(harness.vnode(1).dot_log_records() == 0);
 
   harness.advance_time(VnodeHarness::kTtlMs);
-  harness.sweep_all();  // requests the stable time
+  // A sweep (garbage collection scan) deletes only what is older than the stable time, up to which
+  // all mutations are merged. The first sweep asks the owners to advance that time.
+  harness.sweep_all();
   harness.quiesce(3);
   harness.sweep_all();
   CHECK(harness.entry_count(1) == 0);
 }
 
 TEST_CASE("I8: writes that queue behind the read of a hot key share that read") {
-  VnodeHarness harness(1, 0);
+  VnodeHarness harness(1, /*cache_bytes=*/0);
   harness.disk(1).async_reads = true;
   OpId last = 0;
   for (int i = 0; i < 100; ++i) last = harness.increment(1, "k", 1);
@@ -216,27 +230,28 @@ TEST_CASE("I8: frequent sweeps do not rescan the idempotency keys") {
   harness.run_until_idle(1);
   harness.sweep_all();
   harness.disk(1).async_reads = true;
+  // With asynchronous reads, a second scan of the stored results would still be in progress below.
   harness.sweep(1);
   CHECK_FALSE(harness.vnode(1).features().gc.is_scanning(vnode::ScanTask::Kind::kResults));
 }
 
 TEST_CASE("deadlines: a mutation that waits for the disk beyond its timeout is not applied") {
-  VnodeHarness harness(1, 0);
+  VnodeHarness harness(1, /*cache_bytes=*/0);
   harness.disk(1).async_reads = true;
-  const OpId late = harness.increment_with_timeout(1, "k", 100);
-  const OpId timely = harness.increment_with_timeout(1, "k", 300);
+  const OpId late = harness.increment_with_timeout(1, "k", /*timeout_ms=*/100);
+  const OpId timely = harness.increment_with_timeout(1, "k", /*timeout_ms=*/300);
   harness.advance_time(200);
   harness.disk(1).async_reads = false;
   harness.complete_reads(1);
   harness.run_until_idle(1);
-  CHECK(harness.ack_timestamp(late) == 0);
+  CHECK(harness.ack_timestamp(late) == 0);  // not acknowledged
   CHECK(harness.ack_timestamp(timely) != 0);
   CHECK(harness.counter_value(1, "k") == 1);
 }
 
 TEST_CASE("I8: resent mutations do not queue behind a key that waits for the disk") {
   const auto reads_with = [](int resends) {
-    VnodeHarness harness(2, 0);
+    VnodeHarness harness(2, /*cache_bytes=*/0);
     harness.quiesce();
     harness.resend_increment(1, "k", "token");
     harness.quiesce();
@@ -248,7 +263,7 @@ TEST_CASE("I8: resent mutations do not queue behind a key that waits for the dis
     harness.run_until_idle(1);
     const uint64_t reads = disk.point_reads + disk.range_reads;
     disk.async_reads = false;
-    CHECK(harness.counter_value(1, "k") == 2);
+    CHECK(harness.counter_value(1, "k") == 2);  // all sends with "token" count as one increment
     return reads;
   };
   CHECK(reads_with(10) == reads_with(0));

@@ -1,4 +1,9 @@
-// Size limits for the body of a replication message.
+// Size limits for the body of a replication message, which carries mutations, counted by their IDs
+// (dots), and the entries that they touched.
+//
+// A repair message starts from the *requested* dots, those that the receiver is known to lack. It
+// must also carry their *dependencies*: other dots that touched the same entries and that the
+// receiver lacks, with the entries of those dots in turn (D3).
 // Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
@@ -11,18 +16,23 @@
 namespace vordb::vnode {
 
 // A message ends after the key that reaches a limit. The update of one key is never split, because
-// its entries reflect all of its mutations (D3). Mutations are counted by their IDs, called dots.
+// its entries reflect all of its mutations. BodySize checks `max_bytes` and `max_dots`. CausalDelta
+// (causal_delta.h) applies the other three limits while it collects a repair.
 struct BodyLimits {
   static BodyLimits of(const VnodeKnobs& knobs) {
-    return {knobs.max_body_bytes, knobs.max_body_dots, knobs.max_body_requested,
-            uint32_t(knobs.max_entry_dots), knobs.max_body_dots};
+    return {.max_bytes = knobs.max_body_bytes,
+            .max_dots = knobs.max_body_dots,
+            .max_requested = knobs.max_body_requested,
+            .max_entry_dots = uint32_t(knobs.max_entry_dots),
+            .max_entries = knobs.max_body_dots};  // one knob limits both dots and entries
   }
 
   size_t max_bytes = SIZE_MAX;
   size_t max_dots = SIZE_MAX;
   // The maximum number of requested dots, not counting their dependencies.
   size_t max_requested = SIZE_MAX;
-  // The maximum number of older dots that are sent per entry and replica, besides the newest.
+  // Of the dependencies that one replica issued for one entry, only the newest and this many of the
+  // oldest are sent, so that a frequently written entry does not pull in its whole backlog.
   uint32_t max_entry_dots = UINT32_MAX;
   // The maximum number of entries that the requested dots touch. Each entry costs several reads,
   // and the peer's request must be served before it times out.

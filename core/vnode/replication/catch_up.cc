@@ -13,7 +13,6 @@ namespace vordb::vnode {
 
 using Phase = CatchUpState::Phase;
 
-// Returns the peer's announcement if the peer can supply missing dots, otherwise null.
 const PeerView* CatchUp::source_view(NodeNumber peer) const {
   if (!vnode.roles.is_serving() || !vnode.status.is_activated || vnode.is_corrupt() ||
       vnode.is_erased() || awaits_snapshot_ || contains(turn.blocked_peers, peer))
@@ -42,8 +41,9 @@ void CatchUp::maybe_queue(NodeNumber peer, bool is_first) {
       previous != state.first_missing.end() && !vnode.clock.contains(previous->second);
   view->clock.for_each_missing(vnode.clock, [&](const crdt::Dot& dot) {
     state.first_missing[peer] = dot;
-    return false;
+    return false;  // stop at the first
   });
+  // A vnode that has just started or has no full copy cannot expect any of the dots as deltas.
   crdt::VnodeClock lost;
   for (const crdt::VnodeClock::Replica& replica : view->clock.replicas()) {
     if (is_first || !vnode.status.is_complete || replica.id.node == peer) lost.join(replica);
@@ -67,6 +67,7 @@ void CatchUp::record_batch(NodeNumber peer, const pb::Updates& updates) {
   // A batch that arrives after its timeout has used the link too.
   turn.background_limits.catch_up_rate.charge(
       updates.ByteSizeLong(), turn.options.handoff_bytes_per_s, turn.env.clock.monotonic_us());
+  // Unsolicited or late data is only acknowledged, by an announcement, so that the peer sends more.
   if (session.phase != Phase::kRequested || session.source != peer) {
     if (progress) state_.announcements_.schedule_ack(peer);
     return;
@@ -88,14 +89,14 @@ void CatchUp::advance() {
     return stop();
   }
   const uint64_t deadline_us = next_deadline_us();
-  // A peer serves only a replica that announces itself as fenced.
+  // A peer serves only a vnode that is announced as activated, that is, ready to accept data (D8).
   if (session.phase != Phase::kQueued || !vnode.durable.status.is_activated ||
       !turn.background_limits.catch_up_rate.allows(now_us) ||
       turn.env.disk.free_space() == FreeSpace::kCritical ||
       !turn.background_limits.catch_ups.acquire(vnode.id, turn.env.knobs.vnode.max_catch_ups,
                                                 now_us, deadline_us))
     return;
-  state_.announcements_.cancel_ack(session.source);
+  state_.announcements_.cancel_ack(session.source);  // the request is itself an announcement
   session.phase = Phase::kRequested;
   session.deadline_us = deadline_us;
   Announcer(*this, state_).request_catch_up(session.source);

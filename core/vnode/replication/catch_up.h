@@ -2,6 +2,11 @@
 // missed mutations on their own (gossip.h). A vnode that has missed more requests them from one
 // peer, one batch per message (D18). The receiver drives this catch-up, because only it can limit
 // the combined load from all peers and prevent them from sending the same mutations.
+//
+// A vnode detects a backlog by comparing its clock, the set of dots that it has merged, with the
+// clock in a peer's announcement (periodic status message). Only a complete peer, one with a full
+// copy of the partition, can be the source. A catch-up is queued until the shard has a free slot,
+// requests a batch, merges it, and is queued again.
 // Labels such as D18 refer to rules in docs/internals/replication.md.
 #pragma once
 
@@ -16,8 +21,8 @@ class CatchUp : Component {
   CatchUp(const Component& component, ReplicationState& state, bool awaits_snapshot)
       : Component(component), state_(state), awaits_snapshot_(awaits_snapshot) {}
 
-  // Queues a catch-up if the peer's latest status message shows that this vnode has a backlog.
-  // `is_first` is true for the first such message received since this vnode started.
+  // Queues a catch-up if the peer's latest announcement shows that this vnode has a backlog.
+  // `is_first` is true for the first announcement received since this vnode started.
   void maybe_queue(NodeNumber peer, bool is_first);
   // Records the arrival of a batch of mutations from a peer. Call before merging the batch.
   void record_batch(NodeNumber peer, const pb::Updates& updates);

@@ -83,8 +83,7 @@ std::optional<ReadRequest> CausalDelta::next_read(Family data_family) {
       return request;
     } else {
       for (const LoggedDot& logged : pending.key.dots) included_dots_.insert(logged.dot);
-      // Keys that do not fit are dropped. The peer's next announcement shows that it still lacks
-      // them.
+      // Keys that do not fit are dropped, and sent once the peer reports that it still lacks them.
       if (size_.add_and_check_full(pending.bytes, pending.key.dots.size(), bounds_.body))
         next_pending_ = pending_keys_.size();
       finished_keys_.push_back(std::move(pending.key));
@@ -218,6 +217,8 @@ absl::Status CausalDelta::consume_base(const ReadResult& result) {
 
 absl::Status CausalDelta::consume_requested(const ReadResult& result,
                                             const Configuration& configuration) {
+  // Matches the rows against the run of dots. A dot without a row is not in the log, unless the
+  // read was truncated before it.
   auto row = result.records.begin();
   for (; run_length_ > 0 && (row != result.records.end() || !result.more); --run_length_) {
     if (requested_entries_ >= bounds_.body.max_entries) break;
@@ -251,6 +252,7 @@ void CausalDelta::consume_entry_dots(const ReadResult& result) {
     if (first_page) add_found_dot(*dot);
     search.newest = dot->counter;
   }
+  // A read that was not truncated has reached `last`, so no dot lies above those found.
   if (!result.more) search.last = result.records.empty() ? search.from - 1 : search.newest;
   pending.omits_dots |= result.more;
   if (search.newest == 0 || search.newest == search.last) {
@@ -258,6 +260,7 @@ void CausalDelta::consume_entry_dots(const ReadResult& result) {
     pending.searches.pop_back();
     return;
   }
+  // The stride grows eightfold, but covers at most half of the remaining range, as in a bisection.
   const uint64_t half = (search.last - search.newest + 1) / 2;
   search.stride = std::min(half, search.stride * 8);
   search.from = search.last + 1 - search.stride;
@@ -280,7 +283,7 @@ absl::Status CausalDelta::consume_record(const Dot& dot, const Record& row,
     index = index_of_key_.try_emplace({record.bucket_id(), record.key()}, pending_keys_.size())
                 .first->second;
     if (index == pending_keys_.size())
-      pending_keys_.push_back({Key{record.bucket_id(), record.key(), {}, {}}});
+      pending_keys_.push_back({Key{record.bucket_id(), record.key(), /*dots=*/{}, /*entries=*/{}}});
   }
   PendingKey& pending = pending_keys_[index];
   pending.found_dots.insert(dot);

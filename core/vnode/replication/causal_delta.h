@@ -4,9 +4,12 @@
 // - An entry requires the logged dots that modified it and that the receiver lacks.
 // - A dot also requires the entry with its key's expiration time, if the bucket has such entries.
 //
-// The caller alternates next_read() and consume(). Stored entries omit the causality metadata that
-// follows from the vnode clock, the set of all merged dots. The message therefore includes the
-// gap-free prefix of that clock, and the clock and the entries are read from one disk snapshot.
+// The dot log is an on-disk map from each dot that some owner may lack to the entries that it
+// modified, with an index in the other direction. The caller alternates next_read() and consume().
+//
+// Stored entries omit the causality metadata that follows from the vnode clock, the set of all
+// merged dots. The message therefore includes the gap-free prefix (base) of that clock, and the
+// clock and the entries are read from one disk snapshot.
 // Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
@@ -61,8 +64,7 @@ class CausalDelta {
   };
 
   CausalDelta() = default;  // for decoding a checkpoint
-  // Starts from `dots`, which must be ascending. Collection stops early once a message body is
-  // full.
+  // Starts from the *requested* `dots`, which must be ascending. Stops early if the body is full.
   static CausalDelta from_dots(const Bounds& bounds, std::vector<crdt::Dot> dots);
   // Starts from the given entries of one key.
   static CausalDelta from_entries(const Bounds& bounds, BucketId bucket, std::string key,
@@ -80,8 +82,8 @@ class CausalDelta {
   size_t bytes() const { return size_.bytes; }  // approximate size of `keys()` in a message
   // The number of required entries found so far, across all keys.
   size_t entry_count() const;
-  // The first requested dot that can only be transferred in a snapshot, because it is not in the
-  // replication log (trimmed, or never logged here) or its causal delta exceeds one message.
+  // The first requested dot that can only be transferred in a full copy of the vnode, because it is
+  // not in the dot log (trimmed, or never logged here) or its causal delta exceeds one message.
   const std::optional<crdt::Dot>& first_unlogged_dot() const { return first_unlogged_dot_; }
   // The included dots: requested ones and their dependencies.
   const absl::btree_set<crdt::Dot>& included_dots() const { return included_dots_; }

@@ -9,9 +9,12 @@
 namespace vordb::vnode {
 
 CausalDelta::Bounds CausalDeltaReader::begin(std::span<const NodeNumber> to) const {
-  const BodyLimits body = turn.env.buggify(VnodeFaultPoint::kSingleKeyUpdateMessage)
-                              ? BodyLimits{1, 1, 1, 1}
-                              : BodyLimits::of(turn.env.knobs.vnode);
+  const BodyLimits body =
+      turn.env.buggify(VnodeFaultPoint::kSingleKeyUpdateMessage)
+          ? BodyLimits{.max_bytes = 1, .max_dots = 1, .max_requested = 1, .max_entry_dots = 1}
+          : BodyLimits::of(turn.env.knobs.vnode);
+  // The receivers need neither the dots that they have all confirmed, nor those that were trimmed
+  // from the log, which every owner has.
   crdt::VersionVector known = vnode.peers.acknowledged_base(vnode.durable.clock.base(), to,
                                                             vnode.peer_context(turn.configuration));
   known.join(vnode.log.trimmed_through());
@@ -20,8 +23,8 @@ CausalDelta::Bounds CausalDeltaReader::begin(std::span<const NodeNumber> to) con
 }
 
 // Every write can start a push or a causal delta for a stale replica, with a size that depends on
-// earlier writes. Without these limits, they would starve the catch-up that ends the need for them
-// (I8).
+// earlier writes. Without these limits, they would starve the bulk transfer of the replica's
+// backlog, which ends the need for them (I8).
 bool CausalDeltaReader::exceeds_limits(const CollectTask& task) const {
   constexpr size_t kConcurrentLargeClosures = 4;
   const size_t large = turn.env.knobs.vnode.max_push_entries;
@@ -37,7 +40,7 @@ std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResul
   absl::Status status;
   const auto* round = std::get_if<GossipRound>(&task.purpose);
   while (status.ok()) {
-    // The peer needs a snapshot, which will include the remaining dots.
+    // The peer needs a full copy of the vnode anyway, which will include the remaining dots.
     if (round && round->is_peer_incomplete && !read_result &&
         task.causal_delta.first_unlogged_dot())
       break;
@@ -46,12 +49,16 @@ std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResul
       break;
     }
     std::optional<ReadRequest> request;
-    if (!read_result && !(request = task.causal_delta.next_read(column_family()))) break;
+    if (!read_result) {
+      request = task.causal_delta.next_read(column_family());
+      if (!request) break;
+    }
     const std::optional<ReadResult> result =
         next_result(state_.parked_tasks_, task, read_result, [&] { return *std::move(request); });
     if (!result) return std::nullopt;
     status = task.causal_delta.consume(*result, turn.configuration);
   }
+  // The vnode's first durable batch writes its state record.
   if (absl::IsNotFound(status) && vnode.durable.has_batch) {
     status = absl::DataLossError("vnode state record is missing");
   }

@@ -1,5 +1,8 @@
 // Performs the disk reads that collect a causal delta: a set of mutations and entries that must be
-// replicated together (causal_delta.h).
+// replicated together (causal_delta.h), also called a closure. It is collected for a round of
+// gossip (anti-entropy), for a push (a repair that a coordinator requests), or for a new write that
+// depends on earlier ones.
+// Labels such as I8 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <optional>

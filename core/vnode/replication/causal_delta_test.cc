@@ -1,3 +1,10 @@
+// Tests the collection of a causal delta: the dots and entries that a repair message must carry
+// together. It is found through the dot log, which maps each dot to the entries that it touched.
+// The clock is the set of merged dots, and its base is the gap-free prefix. A key's deadline
+// (expiration time) is stored in its meta entry. A purge is a mutation that removes expired data,
+// and a void dot has no effect. What a causal delta cannot carry is left to a snapshot, a full copy
+// of the vnode.
+// Labels such as D3 refer to rules in docs/internals/replication.md.
 #include "core/vnode/replication/causal_delta.h"
 
 #include <doctest/doctest.h>
@@ -43,12 +50,13 @@ namespace pb = vordb::pb;
 
 namespace {
 
-constexpr PlacementId kId{3, 7};
-const CausalDelta::Bounds kBounds{kId, 1, 16'000, BodyLimits::of(VnodeKnobs{})};
+constexpr PlacementId kId{.n = 3, .partition = 7};
+const CausalDelta::Bounds kBounds{kId, /*disk_snapshot=*/1, /*max_key_bytes=*/16'000,
+                                  BodyLimits::of(VnodeKnobs{})};
 constexpr Family kData = 2;
 constexpr BucketId kNoTtl = 20;  // a set bucket without a TTL
 constexpr BucketId kExpiring = 21;
-constexpr ReplicaId kSelf{1, 16, 1};
+constexpr ReplicaId kSelf{.node = 1, .incarnation = 16, .generation = 1};
 
 Dot dot(uint64_t counter) { return {kSelf, counter}; }
 
@@ -79,7 +87,7 @@ struct Fixture : vordb::vnode::VnodeRecords {
   }
   void log(uint64_t counter, BucketId bucket, const std::string& key,
            std::vector<std::string> subkeys, bool purge = false) {
-    put_dot(bucket, key, {dot(counter), std::move(subkeys), {}, purge});
+    put_dot(bucket, key, {dot(counter), std::move(subkeys), /*stored_result=*/{}, purge});
   }
   void store(BucketId bucket, const std::string& key, const std::string& subkey, uint64_t counter) {
     put_entry(entry_name(bucket, key, subkey), dot(counter));
@@ -164,7 +172,7 @@ TEST_CASE("causal delta: an element is always sent with its key's deadline (D3)"
 TEST_CASE("causal delta: a logged purge is sent with a later write of its key (D12)") {
   Fixture c;
   c.set_clock(2);
-  c.log(1, kExpiring, "k", {meta_subkey(), element_subkey("old")}, true);
+  c.log(1, kExpiring, "k", {meta_subkey(), element_subkey("old")}, /*purge=*/true);
   c.log(2, kExpiring, "k", {meta_subkey(), element_subkey("new")});
   const CausalDelta causal_delta = c.collect_dots({2});
   REQUIRE(causal_delta.keys().size() == 1);
@@ -199,7 +207,7 @@ TEST_CASE("causal delta: unlogged dots are reported and do not block later dots"
   CHECK(causal_delta.keys().size() == 1);
   const CausalDelta nothing = c.collect_dots({1, 2});
   CHECK(nothing.included_dots().empty());
-  CHECK_FALSE(nothing.empty());
+  CHECK_FALSE(nothing.empty());  // the peer must still be told that it needs a snapshot
 }
 
 TEST_CASE("causal delta: can start from entries named by a coordinator") {
@@ -215,6 +223,8 @@ TEST_CASE("causal delta: can start from entries named by a coordinator") {
 
 TEST_CASE(
     "causal delta: a hot entry includes only its oldest dots, its newest and the purges (D3)") {
+  // The oldest 16 dots are always included. The newest is placed just after them, in the middle,
+  // and at the end of the clock.
   for (const uint64_t newest : {17, 18, 500, 999, 1000}) {
     Fixture c;
     c.set_clock(1000);
@@ -259,6 +269,7 @@ TEST_CASE("causal delta: dots with many entries are sent a few at a time") {
     bounds.max_key_bytes = SIZE_MAX;
     CausalDelta causal_delta = CausalDelta::from_dots(bounds, all);
     REQUIRE(c.collect(causal_delta).ok());
+    // Two dots with 600 entries each reach the limit of 1000 entries per message.
     std::vector<uint64_t> expected{1, 2};
     if (bucket == kExpiring) expected.push_back(50);  // the newest dot of the expiry entry
     CHECK(counters_of(causal_delta.keys().at(0)) == expected);
@@ -275,12 +286,14 @@ TEST_CASE("causal delta: a body limits the requested dots and contains each key 
   }
   const CausalDelta causal_delta = c.collect_dots(all);
   CHECK(causal_delta.keys().size() == 2);
+  // The newest dot of each of the two keys is added to the requested dots.
   CHECK(causal_delta.included_dots().size() == kBounds.body.max_requested + 2);
 }
 
 TEST_CASE("causal delta: an oversized key is left to a snapshot and does not block other keys") {
   Fixture c;
   c.set_clock(501);
+  // Each dot shares an element with the next, so all form one closure that exceeds max_key_bytes.
   for (uint64_t counter = 1; counter <= 500; ++counter) {
     c.log(counter, kNoTtl, "large",
           elements({std::to_string(counter), std::to_string(counter + 1)}));

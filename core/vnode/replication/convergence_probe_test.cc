@@ -1,3 +1,5 @@
+// Tests the probe that samples replication lag: the time from a mutation's local commit (begin)
+// until all owners have confirmed it (end). Times are passed in microseconds.
 #include "core/vnode/replication/convergence_probe.h"
 
 #include <doctest/doctest.h>
@@ -10,7 +12,7 @@ using vordb::vnode::ConvergenceProbe;
 
 namespace {
 
-Dot dot(uint64_t counter) { return {{1, 16, 7}, counter}; }
+Dot dot(uint64_t counter) { return {{.node = 1, .incarnation = 16, .generation = 7}, counter}; }
 
 }  // namespace
 

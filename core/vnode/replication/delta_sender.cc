@@ -74,14 +74,15 @@ std::vector<std::string_view> touched_by(std::span<const Delta* const> deltas) {
 
 }  // namespace
 
-// Entries are sent with the clock base as of the batch. All mutations of one key go in the same
-// message, because its entries reflect all of them (D3).
+// Entries are sent with the base, the gap-free prefix of the dots merged as of this batch, from
+// which the receiver restores what each entry has seen (D6). All mutations of one key go in the
+// same message, because its entries reflect all of them (D3).
 void DeltaSender::send_group(const CommitGroup& group) {
   if (group.deltas.empty()) return;
   state_.probe_.begin(group.deltas.back().logged_dot.dot, turn.env.clock.monotonic_us());
   if (!vnode.durable.status.is_activated || vnode.roles.receivers.empty()) return;
   std::vector<const Delta*> deltas;
-  std::vector<Dot> voids;
+  std::vector<Dot> voids;  // dots of dropped buckets, sent without data to leave no gap
   for (const Delta& delta : group.deltas) {
     VORDB_SLOW_ASSERT(vnode.durable.clock.contains(delta.logged_dot.dot),
                       "a delta must be durable before it is sent (D1)");
@@ -141,13 +142,12 @@ void DeltaSender::send_group(const CommitGroup& group) {
   }
   for (const Dot& dot : voids) {
     to_pb(dot, open_body()->add_voids());
-    if (body->size.add_and_check_full(kDotNameBytes, 1, limits)) send_body();
+    if (body->size.add_and_check_full(kDotNameBytes, /*key_dots=*/1, limits)) send_body();
   }
   if (body) send_body();
 }
 
-// Returns the coordinator that receivers must acknowledge the delta to, unless the partition
-// version has changed since the mutation arrived.
+// An acknowledgement is useless once the partition version (the set of owners) has changed.
 std::optional<Origin> DeltaSender::ack_recipient_of(const Delta& delta) const {
   const std::optional<AckRequest>& request = delta.ack_request;
   if (!request || request->partition_version != vnode.roles.partition_version) return std::nullopt;
@@ -191,19 +191,19 @@ void DeltaSender::finish_delta_with_dependencies(const DeltaWithDependencies& de
 // coordinator.
 void DeltaSender::begin_push(KeyPush push) {
   const AckWaiter waiter{push.op, push.from, push.shard, push.partition_version, vnode.self.node};
-  const bool by_dot = push.dot.counter != 0;
+  const bool by_dot = push.dot.counter != 0;  // the push names a mutation rather than entries
   const bool is_empty = push.subkeys.empty() && !by_dot;
   if (vnode.is_corrupt() || vnode.is_erased() || !vnode.status.is_activated ||
       push.partition_version != vnode.roles.partition_version || is_empty || turn.is_disk_stalled ||
       turn.env.buggify(VnodeFaultPoint::kRejectPushRequest) ||
       (by_dot && !vnode.durable.clock_without_voids().contains(push.dot))) {
-    return AckSender(*this, state_).send_ack(waiter, true);
+    return AckSender(*this, state_).send_ack(waiter, /*is_rejected=*/true);
   }
-  // If this owner is the only target, its clock proves that it has the dot, even if the log record
-  // was trimmed.
+  // If this owner is the only target, the check above proves that it has the dot, even if the dot's
+  // log record was trimmed.
   const bool only_self = push.targets.size() == 1 && push.targets[0] == vnode.self.node;
   if (by_dot && only_self) {
-    return AckSender(*this, state_).send_ack(waiter, !vnode.roles.is_serving());
+    return AckSender(*this, state_).send_ack(waiter, /*is_rejected=*/!vnode.roles.is_serving());
   }
   std::vector<NodeNumber> others = push.targets;
   std::erase(others, vnode.self.node);
@@ -218,15 +218,16 @@ void DeltaSender::finish_push(const KeyPush& push, const CausalDelta& causal_del
   const AckWaiter waiter{push.op, push.from, push.shard, push.partition_version, vnode.self.node};
   if (!ok || vnode.is_corrupt() || causal_delta.keys().empty() ||
       push.partition_version != vnode.roles.partition_version) {
-    return AckSender(*this, state_).send_ack(waiter, true);
+    return AckSender(*this, state_).send_ack(waiter, /*is_rejected=*/true);
   }
   pb::PeerMessage message;
   CausalDeltaReader(*this, state_).add_updates(causal_delta, message.mutable_push());
+  // Node 0 in a request means this node, but the targets need its real number.
   const Origin origin{push.op, push.from == 0 ? vnode.self.node : push.from, push.shard};
   add_ack_recipient(origin, message.mutable_push()->mutable_keys(0));
   for (const NodeNumber target : push.targets) {
     if (target == vnode.self.node) {
-      AckSender(*this, state_).send_ack(waiter, false);
+      AckSender(*this, state_).send_ack(waiter, /*is_rejected=*/false);
     } else {
       if (turn.env.buggify(VnodeFaultPoint::kDuplicatePush)) send(target, message);
       send(target, message);
@@ -241,7 +242,8 @@ void DeltaSender::record_convergence() {
 }
 
 void DeltaSender::run_queued_tasks() {
-  while (Box<CollectTask> task = state_.queued_tasks_.pop()) collect_and_send(*task, nullptr);
+  while (Box<CollectTask> task = state_.queued_tasks_.pop())
+    collect_and_send(*task, /*read_result=*/nullptr);
 }
 
 void DeltaSender::resume(OpId op, ReadResult& result) {

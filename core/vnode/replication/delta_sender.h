@@ -1,5 +1,10 @@
 // Sends deltas (changed entries) to the other owners: immediately after each mutation becomes
 // durable, and on a coordinator's request. Lost deltas are repaired by anti-entropy (gossip.h).
+//
+// A new mutation normally travels alone. Repairs, and mutations that follow a purge (the removal of
+// expired data), are sent as a causal delta or closure: together with the earlier mutations of the
+// same entries that the receiver lacks, which are read from disk.
+// Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <optional>

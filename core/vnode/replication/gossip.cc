@@ -15,20 +15,25 @@ using crdt::Dot;
 
 namespace {
 
-// Unsolicited gossip may use this fraction of the rate limit of catch-ups.
+// Unsolicited gossip may use one eighth of the rate limit of requested gossip.
 constexpr uint64_t kUnsolicitedRateDivisor = 8;
 
 }  // namespace
 
 void Gossip::maybe_begin_round(NodeNumber to, const std::vector<crdt::ReplicaId>& active_replicas) {
-  if (state_.gossip_.in_round(to, true) || turn.env.buggify(VnodeFaultPoint::kDelayGossip)) return;
+  if (state_.gossip_.in_round(to, /*is_requested=*/true) ||
+      turn.env.buggify(VnodeFaultPoint::kDelayGossip))
+    return;
   if (!turn.background_limits.gossip_rate.allows(turn.env.clock.monotonic_us())) return;
-  begin(to, false, active_replicas);
+  begin(to, /*is_requested=*/false, active_replicas);
 }
 
-void Gossip::begin_requested_round(NodeNumber to) { begin(to, true, {}); }
+void Gossip::begin_requested_round(NodeNumber to) {
+  begin(to, /*is_requested=*/true, /*active_replicas=*/{});
+}
 
-// An incomplete vnode sends nothing, because its entries may contain dots that its clock lacks.
+// A vnode without a full copy of the partition (an incomplete one) sends nothing, because its
+// entries may contain dots that its clock lacks.
 void Gossip::begin(NodeNumber to, bool is_requested,
                    const std::vector<crdt::ReplicaId>& active_replicas) {
   if (contains(turn.blocked_peers, to)) return;
@@ -38,6 +43,8 @@ void Gossip::begin(NodeNumber to, bool is_requested,
     return;
   if (!vnode.durable.status.is_complete) return;
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
+  // Voids are dots that were lost with a disk, which no owner can send (D9). `omitted` collects the
+  // dots that this round does not send.
   const crdt::VnodeClock known = vnode.durable.clock_without_voids();
   crdt::VnodeClock omitted = peer->covered_dots();
   for (const crdt::ReplicaId& replica : active_replicas) {
@@ -46,6 +53,7 @@ void Gossip::begin(NodeNumber to, bool is_requested,
       omitted.add(replica, tail);
   }
   if (!is_requested && known.count_missing(omitted) > knobs.catch_up_threshold) return;
+  // Omit everything up to the position at which the previous round gave up (see finish()).
   if (const std::optional<Dot> after = state_.gossip_.take_skip_position(to)) {
     for (const crdt::VnodeClock::Replica& replica : known.replicas()) {
       if (replica.id < after->replica) omitted.join(replica);
@@ -86,6 +94,7 @@ void Gossip::finish(const GossipRound& round, const CausalDelta& causal_delta, b
   const uint64_t bytes = message.gossip().ByteSizeLong();
   if (!round.is_requested) {
     // A few dots per vnode can amount to gigabytes. The peer requests what is not sent here (D18).
+    // A discarded round is charged too, which postpones the disk reads of the next one.
     ByteRateLimit& rate = turn.background_limits.gossip_rate;
     const uint64_t now_us = turn.env.clock.monotonic_us();
     const bool is_allowed = rate.allows(now_us);

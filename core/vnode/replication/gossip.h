@@ -1,6 +1,8 @@
-// Gossip is the anti-entropy protocol. Owners regularly report which mutations they have. In one
-// round of gossip, this vnode sends a peer the mutations that the peer's report lacks, together
-// with their dependencies (D3). The peer's next report serves as the acknowledgement.
+// Gossip is the anti-entropy protocol. Owners regularly announce their clock, the set of dots that
+// they have merged. In one round of gossip, this vnode looks up the dots that a peer lacks in its
+// log of recent mutations, and sends them as a causal delta: with their entries and the other
+// mutations of those entries (D3). The peer's next announcement serves as the acknowledgement. A
+// peer that lacks dots which are no longer logged is told to request a snapshot (a full copy).
 // Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 

@@ -18,7 +18,8 @@ namespace vordb::vnode {
 
 class GossipProgress {
  public:
-  // Each peer has at most one requested and one unsolicited round in progress.
+  // Each peer has at most one round in progress that it has requested, to fetch a large backlog,
+  // and one unsolicited round.
   void begin_round(NodeNumber to, bool is_requested) { rounds_.insert({to, is_requested}); }
   void end_round(NodeNumber to, bool is_requested) { rounds_.erase({to, is_requested}); }
   bool in_round(NodeNumber to, bool is_requested) const {
@@ -26,7 +27,8 @@ class GossipProgress {
   }
   bool in_any_round() const { return !rounds_.empty(); }
   // Makes the next round to the peer start after the mutation `last`. Used when the local
-  // replication log has none of the peer's missing mutations up to `last`.
+  // replication log has none of the peer's missing mutations up to `last`. A round looks up a
+  // limited number of mutations, so it would otherwise never reach those that are in the log.
   void skip_through(NodeNumber to, const crdt::Dot& last) { skip_positions_[to] = last; }
   // Returns and clears the position set by skip_through().
   std::optional<crdt::Dot> take_skip_position(NodeNumber to) {

@@ -1,3 +1,6 @@
+// Tests the bookkeeping of gossip (anti-entropy) rounds, each of which resends missing mutations to
+// one peer, on its request or unsolicited. An unlogged dot is no longer in the sender's replication
+// log and cannot be resent, so the next round starts after it.
 #include "core/vnode/replication/gossip_progress.h"
 
 #include <doctest/doctest.h>

@@ -31,6 +31,7 @@ absl::Status decode_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* do
     logged_dot.subkeys.assign(d.subkeys().begin(), d.subkeys().end());
     logged_dot.is_purge = d.purge();
   }
+  // The message lists the results separately, and each names its dot.
   std::map<crdt::Dot, KeyedResult> results;
   for (const pb::KeyedResult& a : update.results()) {
     const StoredResult result = from_pb(a.result());

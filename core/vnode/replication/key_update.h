@@ -1,4 +1,6 @@
-// Encodes and decodes pb::KeyUpdate, the part of a replication message that concerns one key.
+// Encodes and decodes pb::KeyUpdate, the part of a replication message that concerns one key: its
+// entries (each identified by a subkey), the dots of the mutations that touched them, and the
+// coordinators that wait for an acknowledgement.
 #pragma once
 
 #include <string_view>
@@ -16,7 +18,8 @@ class KeyUpdate;
 namespace vordb::vnode {
 
 void add_entry(std::string_view subkey, const crdt::Entry& entry, pb::KeyUpdate* update);
-// Adds a dot (mutation ID), and its stored result if the request had an idempotency key.
+// Adds a dot with the subkeys that it touched. If the request had an idempotency key (token), also
+// adds its stored result, so that the receiver can respond to a retry.
 void add_dot(const LoggedDot& logged_dot, pb::KeyUpdate* update);
 // Decodes the dots and their stored results. Returns InvalidArgument if a dot is malformed.
 absl::Status decode_dots(const pb::KeyUpdate& update, std::vector<LoggedDot>* dots);

@@ -1,5 +1,9 @@
 // Tests that a late read repair or delta from a current owner does not resurrect data, even after
-// all traces of its removal have been garbage collected.
+// all traces of its removal have been garbage collected. The receiver still knows the dots of the
+// old writes, and so recognizes them as removed.
+//
+// quiesce(n) runs n rounds of anti-entropy, one second apart. Garbage collection (sweep_all)
+// removes only data that all owners have confirmed in such rounds.
 #include <doctest/doctest.h>
 
 #include <vector>
@@ -23,9 +27,10 @@ struct Fixture {
     harness.increment(1, "c", 5);
     harness.run_until_idle(1);
     late = harness.packets;
-    harness.repair(1, 3, "r", kDefaultLww);
+    harness.repair(/*from=*/1, /*to=*/3, "r", kDefaultLww);
     harness.repair(1, 3, "s", kDefaultSet);
     harness.repair(1, 3, "c", kDefaultCounter);
+    // The deltas are still queued, so `late` holds them twice: before and along with the repairs.
     for (const VnodeHarness::Packet& packet : harness.packets) late.push_back(packet);
     harness.deliver_all();
     harness.erase(2, "r", kDefaultLww);

@@ -27,6 +27,7 @@ void Merger::receive(const pb::Updates& updates, const ReplicaId& from, uint64_t
   prototype.from = from;
   prototype.base = vector_from_pb(updates.base());
   prototype.hlc = Hlc{updates.hlc()};
+  // Void dots belong to dropped buckets. They have no data, but must not leave gaps in the clock.
   for (const pb::Dot& dot : updates.voids()) ChangeWriter(*this).add_noop_dot(from_pb(dot));
   // A skipped key stays unacknowledged, and gossip resends it.
   for (const pb::KeyUpdate& update : updates.keys()) receive_key(update, prototype).IgnoreError();
@@ -34,7 +35,7 @@ void Merger::receive(const pb::Updates& updates, const ReplicaId& from, uint64_t
 
 absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& prototype) {
   VORDB_ASSERT(vnode.status.is_activated, "a vnode must have the fence before it accepts data");
-  // A bucket's ID is the epoch of its creation.
+  // A bucket's ID is the epoch (sequence number) of the configuration that created it.
   if (update.bucket_id() > turn.configuration.epoch)
     return absl::UnavailableError("the bucket is not known yet");
   KeyTask task = KeyTask::of(update.bucket_id(), update.key());
@@ -63,6 +64,9 @@ absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& p
 TaskStatus Merger::merge(KeyTask& task, TaskInput input) {
   const MergeTask& merge = std::get<MergeTask>(task.action);
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  // receive_key() has ruled out a bucket that is not known yet, so a missing one was deleted. The
+  // update's dots then count as no-ops, its entries are discarded, and a rejection is sent.
+  const bool is_bucket_dropped = bucket == nullptr;
   const types::DataType& type = type_of(bucket);
 
   // 1. Load the local versions of the entries.
@@ -74,20 +78,24 @@ TaskStatus Merger::merge(KeyTask& task, TaskInput input) {
   }
   if (loader.load(task, input) == LoadProgress::kWaiting) return TaskStatus::kWaiting;
   if (!is_loaded(task)) {
+    // No acknowledgement is sent. The dots stay out of the clock, so gossip resends the update. If
+    // it is part of a snapshot (a full copy of a vnode), that transfer is aborted.
     snapshot_.record_failure(merge);
     return TaskStatus::kFinished;
   }
 
-  // 2. Admit the update. Its sender may have been retired while the task waited for the disk.
+  // 2. Admit the update. While the task waited for the disk, its sender may have been retired by a
+  // restart or by its removal from the cluster, after which its messages are rejected (D8).
   if (is_retired(merge.from, vnode.status.fence, turn.configuration)) return TaskStatus::kFinished;
   vnode.time.observe(merge.hlc, turn.env.clock.now());
 
-  // 3. Add its dots to the vnode clock and the log.
+  // 3. Add its dots to the vnode clock and the log. The merge needs the earlier base: with the new
+  // one, the local entries would appear to have seen and removed the arriving writes.
   const crdt::VersionVector base_before = vnode.clock.base();
-  add_dots(task, bucket == nullptr);
+  add_dots(task, is_bucket_dropped);
 
   // 4. Merge the entries, and store the changed ones with this turn's batch.
-  if (bucket) {
+  if (!is_bucket_dropped) {
     ChangeWriter(*this).store(task, type,
                               type.replace(task.load.state, merge_entries(task, base_before)));
   }
@@ -99,7 +107,7 @@ TaskStatus Merger::merge(KeyTask& task, TaskInput input) {
     AckSender(*this, state_)
         .acknowledge_merge(
             {origin.op, origin.node, origin.shard, merge.partition_version, merge.from.node},
-            bucket == nullptr);
+            /*is_rejected=*/is_bucket_dropped);
   }
   return TaskStatus::kFinished;
 }
@@ -109,6 +117,7 @@ void Merger::add_dots(const KeyTask& task, bool is_bucket_dropped) {
   absl::btree_set<std::string_view> received;
   for (const KeyEntry& remote : merge.entries) received.insert(remote.subkey);
   for (const LoggedDot& logged : merge.dots) {
+    // No owner resends a dot that is in the clock, so its missing entries would never arrive (D5).
     const bool has_all_entries =
         std::all_of(logged.subkeys.begin(), logged.subkeys.end(),
                     [&](const auto& subkey) { return received.contains(subkey); });
@@ -119,8 +128,9 @@ void Merger::add_dots(const KeyTask& task, bool is_bucket_dropped) {
     }
     ChangeWriter(*this).add_remote_dot(logged.dot);
     if (logged.stored_result) ChangeWriter(*this).store_result(*logged.stored_result);
-    // In a catch-up, this owner is usually the last to get the dot, so no peer will request it and
-    // it needs no log record (D15).
+    // In a background repair, this owner is usually the last to get the dot, so no peer will
+    // request it and it needs no log record (D15). add_remote_dot() has counted the dot as awaiting
+    // a record, and an invariant requires that count to return to zero.
     if (merge.is_background &&
         vnode.peers.all_have_dot(logged.dot, vnode.peer_context(turn.configuration))) {
       --open_group().unlogged_dots;
@@ -130,8 +140,7 @@ void Merger::add_dots(const KeyTask& task, bool is_bucket_dropped) {
   }
 }
 
-// Returns the entries that change. `base_before` is the clock's base without the dots of this
-// update.
+// Returns the entries that change. `base_before` is the base without the dots of this update.
 types::DataType::Replacements Merger::merge_entries(const KeyTask& task,
                                                     const crdt::VersionVector& base_before) {
   const MergeTask& merge = std::get<MergeTask>(task.action);
@@ -150,7 +159,7 @@ types::DataType::Replacements Merger::merge_entries(const KeyTask& task,
         merge.snapshot_session_id == 0) {
       // A live value supersedes everything that its sender had seen, so it needs no context to
       // suppress those values (D6). This avoids stripping, and thus rewriting, every register of
-      // a catch-up.
+      // a large repair.
       after.context = before.context;
       for (const crdt::LiveDot& live : after.live) {
         if (!vnode.clock.contains(live.dot)) after.context.raise(live.dot);

@@ -1,5 +1,10 @@
-// Merges entries received from other owners into the local state, key by key. A mutation is
-// recorded as merged only if the message contains all entries that it touched (D4 to D6).
+// Merges entries received from other owners into the local state, key by key (D4 to D6).
+//
+// The vnode clock is the set of merged dots, and its base is the gap-free prefix. An entry's
+// context is the set of dots that it has seen, which tells a removed write from one that has not
+// arrived yet. The part of a context that the base covers is implicit and is not stored (it is
+// stripped). The dot log records the entries of each dot, so that gossip (anti-entropy) can resend
+// them to owners that lack the dot.
 // Labels such as D4 refer to rules in docs/internals/replication.md.
 #pragma once
 
@@ -22,15 +27,15 @@ class Merger : Component {
          const GarbageCollector& collector)
       : Component(component), state_(state), snapshot_(snapshot), collector_(collector) {}
 
-  // Starts a merge task for each key. `partition_version` is the sender's partition version.
-  // `is_background` gives the disk reads low priority.
+  // Starts a merge task for each key. `partition_version` identifies the set of owners that the
+  // sender knew. `is_background` marks a repair that no client waits for, with low-priority reads.
   void receive(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t partition_version,
                bool is_background = false);
   // Starts the merge task of one key. `prototype` has the fields shared by all keys of the message.
   // Returns InvalidArgument if the update is malformed, or Unavailable if its bucket is not known
   // yet.
   absl::Status receive_key(const pb::KeyUpdate& update, const MergeTask& prototype);
-  // Runs a merge task until it ends or has to wait for the disk. It has all steps of a merge.
+  // Runs a merge task until it ends or has to wait for the disk.
   TaskStatus merge(KeyTask& task, TaskInput input);
 
  private:

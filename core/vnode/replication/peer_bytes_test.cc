@@ -1,5 +1,8 @@
 // Tests messages from a faulty peer: a vnode never merges a dot of its own that it has not issued
-// (I7), and no timestamp makes its HLC wrap around.
+// (I7), and no timestamp makes its hybrid logical clock (HLC) wrap around. Each test alters a real
+// message from node 2 to node 1, either a delta or an announcement (a report of the merged dots).
+// violations() counts the messages that a node has rejected as invalid.
+// Labels such as I7 refer to rules in docs/internals/replication.md.
 #include <doctest/doctest.h>
 
 #include <functional>
@@ -43,6 +46,7 @@ void deliver_changed(VnodeHarness& harness, pb::PeerMessage::BodyCase body, cons
   harness.run_until_idle(1);
 }
 
+// Node 1 issues its dot 1, and node 2 writes a key whose delta stays undelivered.
 void put_at_both(VnodeHarness& harness) {
   harness.quiesce(2);
   harness.put(1, "mine", "a");
@@ -52,6 +56,7 @@ void put_at_both(VnodeHarness& harness) {
   harness.run_until_idle(2);
 }
 
+// Makes a row of a clock or causal context claim all dots of `dot.replica` up to `dot`.
 void claim(pb::ReplicaClock* clock, const crdt::Dot& dot) {
   to_pb(dot.replica, clock->mutable_replica());
   clock->set_base(dot.counter);
@@ -65,6 +70,9 @@ pb::ReplicaClock* own_row(google::protobuf::RepeatedPtrField<pb::ReplicaClock>* 
   return rows->Add();
 }
 
+// Each forgery puts the dot in another field: the mutation's ID, an entry's live dot, the entry's
+// context (the dots that it has seen), the sender's gap-free prefix of dots (base), its dots above
+// that prefix, and the stored result of an idempotent request.
 const std::vector<Change>& delta_forgeries() {
   static const std::vector<Change> kForgeries = {
       [](pb::PeerMessage& m, const crdt::Dot& dot) {
@@ -149,7 +157,7 @@ TEST_CASE("peer bytes: a delta may reference dots that its receiver has issued")
   const uint64_t violations = harness.violations(1);
   deliver_changed(harness, pb::PeerMessage::kDelta, [](pb::PeerMessage& m, const crdt::Dot& dot) {
     own_row(m.mutable_delta()->mutable_base())->set_base(1);
-    CHECK(dot.replica == crdt::ReplicaId{1, 16, dot.replica.generation});
+    CHECK(dot.replica == crdt::ReplicaId{1, 16, dot.replica.generation});  // the row is node 1's
   });
   CHECK(harness.violations(1) == violations);
   CHECK(harness.value(1, "theirs") == "b");

@@ -1,4 +1,6 @@
-// The state that is private to the components of core/vnode/replication.
+// The state that is private to the components of core/vnode/replication. Owners send each other
+// announcements of the dots that they have merged. Gossip (anti-entropy) resends the missing ones
+// from the dot log, a record of recent mutations, and a snapshot (a full copy) supplies older ones.
 // Rules such as D18 are in docs/internals/replication.md, and those such as C12 in membership.md.
 #pragma once
 
@@ -31,14 +33,15 @@ struct GossipRound {
 };
 
 // Describes where to send new mutations that must arrive together with the mutations that they
-// depend on. For example, a write that follows a purge must not arrive before the purge.
+// depend on. For example, a write must not arrive before the removal of its key's expired data.
 struct DeltaWithDependencies {
   NodeNumber to = 0;
   std::vector<Origin> origins;  // coordinators waiting for acknowledgements
   VORDB_FIELDS(DeltaWithDependencies, to, origins)
 };
 
-// Reads mutations and their dependencies from disk, to send them to other owners.
+// Reads mutations and their dependencies from disk, to send them to other owners. A KeyPush is a
+// repair that a coordinator has requested.
 struct CollectTask {
   static constexpr TaskKind kKind = TaskKind::kCausalDelta;
   bool is_background() const { return std::holds_alternative<GossipRound>(purpose); }
@@ -48,7 +51,8 @@ struct CollectTask {
   VORDB_FIELDS(CollectTask, purpose, causal_delta)
 };
 
-// Like ParkedTasks, but also counts the entries that the tasks for clients' requests hold.
+// Holds the tasks that wait for a disk read. Also counts the entries that the tasks for clients'
+// requests hold, which share a budget.
 class ParkedCollectTasks {
  public:
   void park(OpId read, CollectTask&& task) {
@@ -114,7 +118,7 @@ class ReplicationState {
 
   // Adapts to new roles. `old_partition_version` is the version of the previous ones.
   void update_roles(const Roles& roles, uint64_t old_partition_version) {
-    // Announcements made under another partition version do not count toward a move.
+    // A move of the partition to new owners counts only announcements made under its version.
     if (roles.partition_version != old_partition_version) announcements_.mark_urgent();
     gossip_.retain_peers(roles.peers);
     std::erase_if(catch_up_.first_missing,

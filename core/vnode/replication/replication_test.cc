@@ -1,5 +1,10 @@
-// Basic tests of replication between vnodes: deltas, repair, restarts, expiry and garbage
-// collection.
+// Basic tests of replication between vnodes: deltas, repair by gossip (anti-entropy), restarts,
+// expiry and garbage collection.
+//
+// The first argument of a harness call is the node. flush() submits its batch, run_until_idle()
+// also makes it durable, and messages wait in `packets` until they are delivered. quiesce(n) runs n
+// rounds of anti-entropy, one second apart. sweep() collects the garbage that is stable, that is,
+// older than every mutation that may still arrive.
 #include <doctest/doctest.h>
 
 #include "core/vnode/testing/vnode_harness.h"
@@ -28,7 +33,7 @@ TEST_CASE("a mutation is acknowledged and visible only once it is durable") {
   harness.make_one_durable(1);
   CHECK(harness.ack_timestamp(put));
   CHECK(harness.value(1, "k") == "v");
-  CHECK(harness.packets.size() == 2);
+  CHECK(harness.packets.size() == 2);  // one delta for each other owner
 }
 
 TEST_CASE("deltas replicate every data type to every owner, and equal clocks imply equal bytes") {
@@ -65,6 +70,8 @@ TEST_CASE("lost deltas are repaired by gossip, and duplicates have no effect") {
   CHECK(harness.members(3, "s") == Members{"b"});
 }
 
+// An entry that overtakes an earlier dot stores its context, the dots that it has seen. The context
+// is stripped (removed) once the earlier dot arrives.
 TEST_CASE("reordered deltas leave unstripped contexts until the gap is filled") {
   VnodeHarness harness(2);
   harness.quiesce();
@@ -122,7 +129,7 @@ TEST_CASE("a crash loses writes that were not durable, and no dot is issued twic
   harness.flush(1);
   harness.restart(1);
   CHECK(harness.members(1, "s") == Members{"a"});
-  CHECK(before < harness.vnode(1).self());
+  CHECK(before < harness.vnode(1).self());  // new dots have a new replica ID
   harness.add(1, "s", {"b"});
   harness.run_until_idle(1);
   harness.quiesce();
@@ -138,7 +145,7 @@ TEST_CASE("tombstones are deleted once stable, and the value does not reappear")
   harness.erase(2, "k", kDefaultLww);
   harness.run_until_idle(2);
   harness.deliver_all();
-  CHECK(harness.entry_count(3) == 1);
+  CHECK(harness.entry_count(3) == 1);  // the tombstone
   harness.quiesce();
   for (const uint32_t node : {1, 2, 3}) {
     harness.sweep(node);
@@ -179,14 +186,12 @@ TEST_CASE("no tombstone is deleted while one owner is unreachable") {
 
 TEST_CASE("an expired key is hidden, is empty when written again, and is purged") {
   VnodeHarness harness(3);
-  for (const auto bucket : {VnodeHarness::kTtlSet}) {
-    harness.add(1, "s", {"old", "older"}, bucket);
-    harness.increment(2, "c", 7, VnodeHarness::kTtlCounter);
-    harness.put(3, "r", "v", VnodeHarness::kTtlRegister);
-    for (const uint32_t node : {1, 2, 3}) harness.run_until_idle(node);
-    harness.deliver_all();
-    CHECK(harness.members(2, "s", bucket) == Members{"old", "older"});
-  }
+  harness.add(1, "s", {"old", "older"}, VnodeHarness::kTtlSet);
+  harness.increment(2, "c", 7, VnodeHarness::kTtlCounter);
+  harness.put(3, "r", "v", VnodeHarness::kTtlRegister);
+  for (const uint32_t node : {1, 2, 3}) harness.run_until_idle(node);
+  harness.deliver_all();
+  CHECK(harness.members(2, "s", VnodeHarness::kTtlSet) == Members{"old", "older"});
   harness.advance_time(VnodeHarness::kTtlMs + 1);
   CHECK(harness.members(2, "s", VnodeHarness::kTtlSet).empty());
   CHECK(harness.counter_value(1, "c", VnodeHarness::kTtlCounter) == 0);
@@ -200,6 +205,8 @@ TEST_CASE("an expired key is hidden, is empty when written again, and is purged"
     CHECK(harness.value(node, "r", VnodeHarness::kTtlRegister) == std::nullopt);
   }
   harness.advance_time(VnodeHarness::kTtlMs + 1);
+  // Collection takes several sweeps: the data is removed first, and the expiration time only once
+  // every owner has that removal.
   for (int round = 0; round < 4; ++round) {
     harness.quiesce();
     for (const uint32_t node : {1, 2, 3}) {
@@ -242,15 +249,17 @@ TEST_CASE("a converged partition exchanges no data") {
     harness.deliver_all();
     CHECK(harness.packets.empty());
   }
+  // Only status messages are sent: under 400 bytes for each of the six sender and receiver pairs.
   CHECK(bytes < 6 * 400);
 }
 
 // The entries left for the last step were removed in the meantime, so that step has a dot but
 // writes no entry.
 TEST_CASE("a multi-step deletion is acknowledged even if its last step finds nothing") {
-  VnodeHarness harness(1, 0);
+  VnodeHarness harness(1, /*cache_bytes=*/0);
   harness.quiesce();
   std::vector<std::string> elements;
+  // A step deletes 1000 entries, which leaves only e2000 for the second step.
   for (int i = 1000; i <= 2000; ++i) elements.push_back("e" + std::to_string(i));
   harness.add(1, "s", elements);
   harness.run_until_idle(1);

@@ -15,10 +15,10 @@ NameSet::Hash NameSet::hash_of(std::string_view name) {
 }
 
 SnapshotMerges::ImplicitContext::ImplicitContext(const SnapshotMerges& merges,
-                                                 const crdt::VersionVector& base)
-    : merges_(merges), base_(base) {
+                                                 const crdt::VersionVector& local_base)
+    : merges_(merges), local_base_(local_base) {
   if (merges.session_id_ == 0) return;
-  base_with_snapshot_ = base;
+  base_with_snapshot_ = local_base;
   base_with_snapshot_.join(merges.base_);
 }
 
@@ -28,7 +28,7 @@ const crdt::VersionVector& SnapshotMerges::ImplicitContext::for_entry(
     const KeyTask& key, std::string_view subkey) const {
   const bool is_merged =
       merges_.session_id_ != 0 && merges_.has_merged(entry_name(key.bucket, key.key, subkey));
-  return is_merged ? base_with_snapshot_ : base_;
+  return is_merged ? base_with_snapshot_ : local_base_;
 }
 
 // Example: the snapshot's base is {a: 20}, and the local entry has stored the context {a: 7}. The

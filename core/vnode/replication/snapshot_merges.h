@@ -1,10 +1,12 @@
 // Tracks the entries that a vnode merges while it copies a snapshot of another owner (D16). The
 // snapshot's receiver owns this record, and the Merger consults and updates it.
 //
-// Entries are merged as they arrive. Normally, each would have to store a causal context, the dots
-// (mutation IDs) that it has seen, until the snapshot's vnode clock is applied at the end. To avoid
-// writing and then removing all those contexts, an entry from the snapshot is assumed to have seen
-// the snapshot's *base*, the gap-free prefix of its vnode clock, while the transfer lasts.
+// The vnode clock is the set of dots that a vnode has merged, and a *base* is the gap-free prefix
+// of such a clock. Every entry has implicitly seen the *local base*, and stores any other dots that
+// it has seen as its causal context. Entries are merged as they arrive, so each would have to store
+// the *snapshot's base* until the snapshot's clock is applied at the end. To avoid writing and then
+// removing all those contexts, an entry from the snapshot is assumed to have seen the snapshot's
+// base while the transfer lasts.
 //
 // If the transfer is aborted, the assumption is dropped, and the next snapshot merges the entries
 // again. Dots that are already in the local vnode clock are never sent again, however, so the
@@ -45,19 +47,19 @@ class SnapshotMerges {
   SnapshotMerges() = default;  // no transfer is in progress
   explicit SnapshotMerges(uint64_t session_id) : session_id_(session_id) {}
 
-  void set_base(crdt::VersionVector base) { base_ = std::move(base); }
+  void set_base(crdt::VersionVector snapshot_base) { base_ = std::move(snapshot_base); }
 
   // Provides the dots that a local entry has implicitly seen in addition to its stored context:
-  // `base`, plus the snapshot's base if the entry was merged from the snapshot. Both constructor
-  // arguments must outlive the object.
+  // `local_base`, plus the snapshot's base if the entry was merged from the snapshot. Both
+  // constructor arguments must outlive the object.
   class ImplicitContext {
    public:
-    ImplicitContext(const SnapshotMerges& merges, const crdt::VersionVector& base);
+    ImplicitContext(const SnapshotMerges& merges, const crdt::VersionVector& local_base);
     const crdt::VersionVector& for_entry(const KeyTask& key, std::string_view subkey) const;
 
    private:
     const SnapshotMerges& merges_;
-    const crdt::VersionVector& base_;
+    const crdt::VersionVector& local_base_;
     crdt::VersionVector base_with_snapshot_;
   };
   // Removes the dots implied by the snapshot's base from `merged_context`, subject to the two
@@ -82,7 +84,7 @@ class SnapshotMerges {
     return session_id_ != 0 && merge.snapshot_session_id == session_id_;
   }
 
-  uint64_t session_id_ = 0;
+  uint64_t session_id_ = 0;     // 0: no transfer is in progress
   crdt::VersionVector base_;    // the snapshot's base
   NameSet merged_names_;        // entries merged from the snapshot
   NameSet names_with_context_;  // the subset of `merged_names_` that arrived with dots

@@ -49,7 +49,7 @@ bool StabilityTracker::try_seal_retired_replicas() {
   const auto raise_all = [&](const VersionVector& counters) {
     for (const auto& c : counters.components()) raise(c.replica, c.counter);
   };
-  // Everything that any owner has of a retired replica must be merged first. The rest is void.
+  // Everything that any owner has of a retired replica must be merged first. The rest is lost.
   raise_clock(vnode.durable.clock);
   raise_all(vnode.durable.unstripped_contexts);
   for (const PeerView* view : *views) {
@@ -69,6 +69,7 @@ void StabilityTracker::apply_seals(const VersionVector& sealed_counters) {
   for (const auto& c : sealed_counters.components()) {
     if (vnode.clock.base_of(c.replica) >= c.counter) continue;
     ReplicaStatus& status = mutable_status();
+    // Announcements keep using the clock from before the seal, so no peer waits for a lost dot.
     if (!status.seals.contains(c.replica)) {
       const VnodeClock::Replica* known = vnode.clock.find(c.replica);
       status.seals.add(known ? *known : VnodeClock::Replica{c.replica, 0, {}});
@@ -79,9 +80,11 @@ void StabilityTracker::apply_seals(const VersionVector& sealed_counters) {
 }
 
 void StabilityTracker::update_stable_time() {
+  // Until advance() finds otherwise, assume that this vnode's own timestamp is the limit.
   vnode.stable_time.is_limited_locally = true;
   const Hlc own = announced_time();
-  if (vnode.is_sole_owner()) return vnode.stable_time.advance(own, vnode.durable.clock, {});
+  if (vnode.is_sole_owner())
+    return vnode.stable_time.advance(own, vnode.durable.clock, /*views=*/{});
   if (!vnode.status.is_activated || !vnode.durable.has_batch ||
       turn.env.buggify(VnodeFaultPoint::kDelayStableTime))
     return;

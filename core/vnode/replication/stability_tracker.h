@@ -21,6 +21,7 @@ class StabilityTracker : Component {
   // Returns false if the sender's messages must be rejected, because it is retired or has no role
   // in the partition. Otherwise adds the sender to the fence.
   bool admit_sender(const crdt::ReplicaId& from);
+  // Joins a peer's fence into the local one. Deactivates this vnode if that retires its own ID.
   void merge_fence(const Fence& fence);
   // Once all owners agree, seals each retired replica up to the highest counter that appears in any
   // owner's vnode clock, seals or stored causal contexts. All owners therefore choose the same
@@ -29,7 +30,8 @@ class StabilityTracker : Component {
   // Adds all mutation IDs up to `sealed_counters` to the vnode clock. Missing mutations count as
   // no-ops.
   void apply_seals(const crdt::VersionVector& sealed_counters);
-  // Advances the local and global stable times. For a sole owner, all durable data is stable.
+  // Advances the local stable time and the global one, the minimum over all owners. For a sole
+  // owner, all durable data is stable.
   void update_stable_time();
 };
 

@@ -40,7 +40,8 @@ bool IncomingSnapshot::should_abort(const pb::SnapshotPart& part,
                                     const crdt::ReplicaId& from) const {
   const bool mismatch =
       session_->session != 0 && (session_->session != part.session() || session_->sender != from);
-  return part.session() == 0 || mismatch || merges_.has_failed();
+  const bool is_rejection = part.session() == 0;
+  return is_rejection || mismatch || merges_.has_failed();
 }
 
 bool IncomingSnapshot::is_next_part(const pb::SnapshotPart& part) const {
@@ -59,6 +60,7 @@ absl::Status IncomingSnapshot::buffer_log(const pb::SnapshotPart& part, uint64_t
                                           const crdt::VnodeClock& local_clock) {
   SnapshotTail& tail = session_->tail;
   for (const pb::KeyUpdate& update : part.log()) {
+    // A bucket's ID is the epoch (sequence number) of the configuration that created it.
     if (update.bucket_id() > epoch) return absl::UnavailableError("the bucket is not known yet");
     CausalDelta::Key key;
     key.bucket = update.bucket_id();

@@ -1,5 +1,8 @@
-// The receiver's state while it copies a snapshot of another owner's vnode (D16): the progress of
-// the transfer, and the data that is applied at its end.
+// The receiver's state while it copies a snapshot (full copy) of another owner's vnode (D16): the
+// progress of the transfer, and the data that is applied at its end. The receiver requests one part
+// at a time and merges its entries immediately. The snapshot's clock, the set of dots that it
+// contains, is applied last, because entries that have yet to arrive would otherwise appear to be
+// removed. Each side has its own ID for the session, which exposes parts of an earlier attempt.
 // Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 

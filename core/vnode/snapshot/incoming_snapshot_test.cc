@@ -1,4 +1,10 @@
-// Tests the receiver's state of a snapshot transfer: sessions, request timing and entry contexts.
+// Tests the receiver's state of a snapshot transfer, which copies a whole vnode in numbered parts:
+// sessions, request timing and entry contexts.
+//
+// An entry's context is the set of dots that it has seen. A clock is a set of merged dots, and its
+// base is the gap-free prefix. The tail is the data that is applied after the last part: the
+// snapshot's clock, its log of recent dots, and its void dots (those without effect).
+// Labels such as D16 refer to rules in docs/internals/replication.md.
 #include "core/vnode/snapshot/incoming_snapshot.h"
 
 #include <doctest/doctest.h>
@@ -12,10 +18,11 @@
 namespace vordb::vnode::incoming_snapshot_test {
 namespace {
 
-constexpr crdt::ReplicaId kSender{1, 1, 1};
+constexpr crdt::ReplicaId kSender{.node = 1, .incarnation = 1, .generation = 1};
 constexpr crdt::ReplicaId kWriter{2, 1, 1};
 constexpr uint64_t kReceiverSession = 5;
-constexpr uint64_t kSession = 70;
+constexpr uint64_t kSession = 70;  // the sender's ID for the session
+constexpr BucketId kBucket = 20;   // also the configuration epoch at which it was created
 constexpr VnodeKnobs kKnobs;
 
 crdt::VersionVector up_to(uint64_t counter) {
@@ -48,7 +55,7 @@ IncomingSnapshot started() {
 IncomingSnapshot with_first_part() {
   IncomingSnapshot snapshot = started();
   snapshot.begin_part(part(0), kSender);
-  snapshot.end_part(false, 0);
+  snapshot.end_part(/*last=*/false, /*due_us=*/0);
   snapshot.check_invariants();
   return snapshot;
 }
@@ -59,9 +66,9 @@ pb::SnapshotPull build_pull(IncomingSnapshot& snapshot, uint64_t now_us) {
   return pull;
 }
 
-// A merge of one key, from a snapshot session or, if `fetch` is 0, from gossip.
+// A merge of one key, from a snapshot session or, if `fetch` is 0, from anti-entropy (gossip).
 KeyTask merge_of(const std::string& key, uint64_t fetch) {
-  KeyTask task = KeyTask::of(20, key);
+  KeyTask task = KeyTask::of(kBucket, key);
   MergeTask merge;
   merge.snapshot_session_id = fetch;
   merge.entries.push_back({"e", nullptr});
@@ -93,7 +100,7 @@ TEST_CASE("incoming snapshot: the next part is requested when it is due") {
   IncomingSnapshot snapshot = started();
   build_pull(snapshot, 1000);
   snapshot.begin_part(part(0), kSender);
-  snapshot.end_part(false, 5000);
+  snapshot.end_part(/*last=*/false, /*due_us=*/5000);
   CHECK_FALSE(snapshot.should_request(4999, kKnobs));
   CHECK(snapshot.should_request(5000, kKnobs));
   const pb::SnapshotPull pull = build_pull(snapshot, 5000);
@@ -120,7 +127,7 @@ TEST_CASE("incoming snapshot: parts of another session are ignored or abort the 
   CHECK_FALSE(snapshot.is_next_part(part(0)));
   CHECK(snapshot.is_next_part(part(1)));
   snapshot.begin_part(part(1), kSender);
-  snapshot.end_part(true, 0);
+  snapshot.end_part(/*last=*/true, /*due_us=*/0);
   CHECK(snapshot.has_all_parts());
   CHECK_FALSE(snapshot.expects(part(1), kSender.node));
 }
@@ -166,15 +173,16 @@ TEST_CASE("incoming snapshot: contexts omit the snapshot's base but keep their e
 TEST_CASE("incoming snapshot: the tail has the dots of its clock that are missing locally") {
   IncomingSnapshot snapshot = started();
   pb::SnapshotPart last = part(0);
-  for (const uint64_t counter : {3, 4, 21}) add_log(&last, 20, counter);
+  // Dot 3 is already in the local clock, and dot 21 is outside the snapshot's clock.
+  for (const uint64_t counter : {3, 4, 21}) add_log(&last, kBucket, counter);
   for (const uint64_t counter : {5, 21}) to_pb(crdt::Dot{kWriter, counter}, last.add_voids());
   snapshot.begin_part(last, kSender);
   crdt::VnodeClock local_clock;
   local_clock.raise_base(kWriter, 3);
-  CHECK(snapshot.buffer_log(last, 20, local_clock).ok());
-  CHECK_MESSAGE(!snapshot.buffer_log(last, 19, local_clock).ok(),
+  CHECK(snapshot.buffer_log(last, /*epoch=*/kBucket, local_clock).ok());
+  CHECK_MESSAGE(!snapshot.buffer_log(last, /*epoch=*/kBucket - 1, local_clock).ok(),
                 "the bucket is from a later epoch");
-  snapshot.end_part(true, 0);
+  snapshot.end_part(/*last=*/true, /*due_us=*/0);
   CHECK(snapshot.begin_comparison());
   CHECK_FALSE(snapshot.begin_comparison());
   snapshot.add_local_only_entry("name", nullptr);

@@ -61,7 +61,7 @@ std::optional<ReadRequest> SnapshotPage::next_read(Family data_family,
     const bool may_have_dots = !dropped && key != oversized_key_ && !is_index_exhausted_;
     if (may_have_dots && next_index_row_ < key) {
       step_ = Step::kNextEntryDot;
-      return request(data_family, Table::kEntryDots, key, 1);
+      return request(data_family, Table::kEntryDots, key, /*limit=*/1);
     }
     if (may_have_dots && next_index_row_.starts_with(key)) {
       step_ = Step::kEntryDots;
@@ -121,6 +121,8 @@ void SnapshotPage::begin_causal_delta(const ReadResult& index_rows) {
     if (row.size() < prefix_bytes + kDotNameBytes) continue;
     touched.insert(row.substr(prefix_bytes, row.size() - prefix_bytes - kDotNameBytes));
   }
+  // The summary of a Redis key is never replicated. If the index read was truncated, any entry may
+  // have been touched.
   std::vector<std::string> subkeys;
   for (size_t i = next_; i < rows_.size() && rows_[i].name.starts_with(key); ++i) {
     const std::string_view subkey = std::string_view(rows_[i].name).substr(key.size());
@@ -134,6 +136,7 @@ void SnapshotPage::begin_causal_delta(const ReadResult& index_rows) {
 void SnapshotPage::end_causal_delta() {
   const CausalDelta causal_delta = *std::exchange(causal_delta_, std::nullopt);
   const std::string key = key_of(rows_[next_].name);
+  // A key whose causal delta exceeds one message is sent without dots, and is not tried again.
   if (causal_delta.keys().empty()) oversized_key_ = key;
   for (const CausalDelta::Key& included : causal_delta.keys()) {
     for (const KeyEntry& e : included.entries) {
@@ -173,7 +176,7 @@ SnapshotPosition SnapshotPage::next_position() const {
     position.table = Table::kDots;
     return position;
   }
-  position.name = rows_[next_ - 1].name + '\0';
+  position.name = rows_[next_ - 1].name + '\0';  // the smallest name after the last one sent
   position.oversized_key = oversized_key_;
   position.sent_entries.insert(sent_entries_.lower_bound(position.name), sent_entries_.end());
   return position;

@@ -1,7 +1,7 @@
-// Builds one part of a snapshot transfer from a page of entries. An entry whose mutations are still
-// in the replication log is sent as a causal delta, that is, together with the IDs (dots) of those
-// mutations and the other entries that they touched (D3). The caller alternates next_read() and
-// consume(). All reads use the session's disk snapshot.
+// Builds one part of a snapshot transfer (a full copy of a vnode) from a page of entries. An entry
+// whose mutations are still in the replication log (dot log) is sent as a causal delta, that is,
+// together with the dots of those mutations and the other entries that they touched (D3). The
+// caller alternates next_read() and consume(). All reads use the session's disk snapshot.
 // Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
@@ -64,14 +64,14 @@ class SnapshotPage {
   // state record, or the read's own error.
   absl::Status consume(const ReadResult& result, const Configuration& configuration);
 
-  // Fills in all fields of `updates` except the base of the vnode clock and the HLC timestamp.
+  // Fills in all fields of `updates` except `base` and `hlc`, which describe the whole vnode.
   void add_to(pb::Updates* updates) const;
   // Returns the start position of the next part.
   SnapshotPosition next_position() const;
 
  private:
   struct Row {
-    std::string name;
+    std::string name;  // bucket, key and subkey
     SharedEntry entry;
     size_t bytes = 0;
     VORDB_FIELDS(Row, name, entry, bytes)

@@ -1,3 +1,6 @@
+// Tests how the entries of a vnode are divided into the parts of a snapshot (a full copy for
+// another owner). The dot log maps recent dots to the entries that they touched. An entry that
+// appears in it is sent as a causal delta: together with those dots and their other entries.
 #include "core/vnode/snapshot/snapshot_page.h"
 
 #include <doctest/doctest.h>
@@ -43,17 +46,19 @@ namespace pb = vordb::pb;
 
 namespace {
 
-constexpr PlacementId kId{3, 7};
-const CausalDelta::Bounds kBounds{kId, 1, 16'000, BodyLimits::of(VnodeKnobs{})};
+constexpr PlacementId kId{.n = 3, .partition = 7};
+const CausalDelta::Bounds kBounds{kId, /*disk_snapshot=*/1, /*max_key_bytes=*/16'000,
+                                  BodyLimits::of(VnodeKnobs{})};
 constexpr Family kData = 2;
 constexpr BucketId kSet = 20;
-constexpr BucketId kDropped = 30;
-constexpr ReplicaId kSelf{1, 16, 1};
+constexpr BucketId kDropped = 30;  // not in the configuration
+constexpr ReplicaId kSelf{.node = 1, .incarnation = 16, .generation = 1};
 const PartLimits kLimits{uint32_t(VnodeKnobs{}.part_records), VnodeKnobs{}.part_bytes};
-const int kPart = int(kLimits.records);
+const int kPart = int(kLimits.records);  // entries per part
 
 Dot dot(uint64_t counter) { return {kSelf, counter}; }
 
+// Pads the number, so that names sort numerically.
 std::string numbered(const std::string& prefix, int number) {
   const std::string digits = std::to_string(number);
   return prefix + std::string(5 - digits.size(), '0') + digits;
@@ -78,7 +83,8 @@ struct Fixture : vordb::vnode::VnodeRecords {
     std::vector<std::string> subkeys;
     subkeys.reserve(elements.size());
     for (const std::string& element : elements) subkeys.push_back(element_subkey(element));
-    put_dot(kSet, key, {dot(counter), std::move(subkeys), {}, false});
+    put_dot(kSet, key,
+            {dot(counter), std::move(subkeys), /*stored_result=*/{}, /*is_purge=*/false});
   }
 
   absl::Status collect(SnapshotPage& page) {
@@ -89,7 +95,7 @@ struct Fixture : vordb::vnode::VnodeRecords {
     }
     return absl::OkStatus();
   }
-  // All parts, in order.
+  // All parts, in order. The limit of 20 only guards against an endless loop.
   std::vector<pb::Updates> parts() {
     std::vector<pb::Updates> all;
     for (SnapshotPosition position; position.table == Table::kEntries && all.size() < 20;) {
@@ -148,7 +154,7 @@ TEST_CASE("snapshot page: keys absent from the dot log cost one index read in to
   const std::vector<pb::Updates> parts = c.parts();
   CHECK(parts.size() == 1);
   CHECK(each_once(parts, 50));
-  CHECK(c.reads == 2);
+  CHECK(c.reads == 2);  // the page of entries, and the log's index
 }
 
 TEST_CASE("snapshot page: an entry is sent with its logged dots and their other entries") {

@@ -90,9 +90,11 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
       rate == 0 ? 0 : part.ByteSizeLong() * 1'000'000 * turn.incoming_snapshots / rate;
   snapshot.end_part(part.last(), turn.env.clock.monotonic_us() + cost_us);
   if (part.last()) {
+    // The local entries must not change between their comparison and the final batch.
     vnode.tasks.pause_key_tasks();
     return advance();
   }
+  // poll() sends the request if the rate limit demands a longer pause.
   if (cost_us < kPollIntervalUs) request_part();
 }
 
@@ -131,7 +133,8 @@ void SnapshotReceiver::advance() {
       !vnode.uncommitted.empty())
     return;
   if (state_.incoming_.begin_comparison())
-    scan_local_entries(SnapshotScanTask{table_begin(vnode.id, Table::kEntries)}, nullptr);
+    scan_local_entries(SnapshotScanTask{table_begin(vnode.id, Table::kEntries)},
+                       /*read_result=*/nullptr);
 }
 
 void SnapshotReceiver::scan_local_entries(SnapshotScanTask task, ReadResult* read_result) {
@@ -155,11 +158,10 @@ void SnapshotReceiver::scan_local_entries(SnapshotScanTask task, ReadResult* rea
     check_corruption(status);
     if (!status.ok()) return abort_session();
     if (!result->more) return finish();
-    task.from = result->records.back().key + '\0';
+    task.from = result->records.back().key + '\0';  // the smallest key after this page
   }
 }
 
-// Returns false for a summary, which takes no part in the comparison.
 bool SnapshotReceiver::track_redis_record(SnapshotScanTask& task, const Record& record,
                                           bool is_local_only, absl::Status* status) {
   const EntryName name = entry_name_of(record);
@@ -171,6 +173,7 @@ bool SnapshotReceiver::track_redis_record(SnapshotScanTask& task, const Record& 
         entry_name_of(task.redis_member_records.empty() ? task.redis_header.back()
                                                         : task.redis_member_records.front());
     const bool is_same_key = last.bucket == name.bucket && last.key == name.key;
+    // Records arrive in order, the header first. Save when the header, a member or the key ends.
     if (!is_same_key || (!is_header && (redis::is_header(last.subkey) ||
                                         !name.subkey.starts_with(redis::member_of(last.subkey)))))
       save_redis_records(task, status);
@@ -194,7 +197,8 @@ void SnapshotReceiver::save_redis_records(SnapshotScanTask& task, absl::Status* 
 }
 
 void SnapshotReceiver::finish() {
-  // If the sender was retired meanwhile, some of its data may have been rejected.
+  // If the sender has restarted or left the cluster meanwhile (it is retired), some of its data may
+  // have been rejected (D8).
   const bool sender_retired =
       is_retired(state_.incoming_.sender(), vnode.status.fence, turn.configuration);
   if (sender_retired || state_.merges().has_failed()) return abort_session();
@@ -209,10 +213,11 @@ void SnapshotReceiver::finish() {
   add_logged_dots(tail);
   group.snapshot_clock.join(tail.clock);
   vnode.clock.join(tail.clock);
-  // Adopt the sender's seals too, because the clock base is the only trace of a removed entry.
+  // The sender's base also covers dots that were lost with a disk and declared merged (sealed, D9).
+  // Adopt these seals too, because the base is the only trace of a removed entry.
   StabilityTracker(*this).apply_seals(tail.base);
   merge_local_only_entries(tail, base_before);
-  collector_.begin_strips();
+  collector_.begin_strips();  // the new base makes causality metadata in entries redundant
   vnode.tasks.resume_key_tasks();
 }
 
@@ -240,8 +245,9 @@ void SnapshotReceiver::merge_local_only_entries(SnapshotTail& tail,
   }
 }
 
-// Adds and logs the dots that arrived without entries: removals, void dots, and dots of oversized
-// keys. Without their log records, this owner could not forward the dots in its new clock (D16).
+// Adds and logs the dots that arrived without entries: removals, dots of dropped buckets (voids),
+// and dots of oversized keys. Without their log records, this owner could not forward the dots in
+// its new clock (D16).
 void SnapshotReceiver::add_logged_dots(const SnapshotTail& tail) {
   for (const CausalDelta::Key& key : tail.log) {
     const KeyTask task = KeyTask::of(key.bucket, key.key);

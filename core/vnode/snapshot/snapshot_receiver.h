@@ -1,6 +1,9 @@
 // Requests and merges a snapshot, a full copy of another owner's vnode (D16). A vnode needs one
-// when it lacks mutations that are no longer in the peer's replication log, so that anti-entropy
-// cannot supply them.
+// when it lacks mutations that are no longer in the peer's replication log (dot log), so that
+// anti-entropy cannot supply them.
+//
+// The vnode clock is the set of merged dots, and its base is the gap-free prefix. A removal leaves
+// no tombstone: an absent entry means that all its writes within the base were removed.
 // Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 
@@ -39,8 +42,9 @@ class SnapshotReceiver : Component {
  private:
   void request_part();
   void scan_local_entries(SnapshotScanTask task, ReadResult* read_result);
-  // Buffers a scanned record of a Redis key, because changing one entry requires the key's related
-  // entries. Returns false if the record is never replicated and so must not be compared.
+  // Buffers a scanned record of a Redis key, because changing one entry requires the key's header
+  // (metadata entries) and the other entries of the same member (set element or hash field).
+  // Returns false for the key's summary, which is never replicated and so must not be compared.
   bool track_redis_record(SnapshotScanTask& task, const Record& record, bool is_local_only,
                           absl::Status* status);
   // Saves the buffered records for finish() if the snapshot lacks one of them.

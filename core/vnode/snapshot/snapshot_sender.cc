@@ -21,6 +21,7 @@ using crdt::Dot;
 void SnapshotSender::handle_request(const pb::SnapshotPull& pull, NodeNumber from) {
   using Action = SnapshotSessionTable::Action;
   const ReplicaStatus& status = vnode.durable.status;
+  // Only an active vnode with a full copy of the partition may serve as a source.
   if (!vnode.durable.has_batch || !status.is_activated || !status.is_complete) return;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   SnapshotSessionTable& sessions = state_.sessions_;
@@ -35,11 +36,12 @@ void SnapshotSender::handle_request(const pb::SnapshotPull& pull, NodeNumber fro
     const uint64_t id = new_session_id();
     sessions.begin(from, pull, id, turn.env.disk.open_snapshot(), now_us);
   }
-  read_part(SnapshotSendTask{from, std::nullopt}, nullptr);
+  read_part(SnapshotSendTask{from, /*page=*/std::nullopt}, /*read_result=*/nullptr);
 }
 
 void SnapshotSender::reject(const pb::SnapshotPull& pull, NodeNumber from) {
   pb::PeerMessage message;
+  // A part without the sender's session ID is a rejection.
   message.mutable_snapshot_part()->set_receiver_session(pull.receiver_session());
   send(from, message);
 }
@@ -57,7 +59,10 @@ void SnapshotSender::read_part(SnapshotSendTask task, ReadResult* read_result) {
   for (;;) {
     const SnapshotSession& session = state_.sessions_.get(task.to);
     std::optional<ReadRequest> request;
-    if (!read_result && !(request = next_read(session, task))) return send_part(task, {});
+    if (!read_result) {
+      request = next_read(session, task);
+      if (!request) return send_part(task, /*rows=*/{});
+    }
     const std::optional<ReadResult> result =
         next_result(state_.sends_, task, read_result, [&] { return *std::move(request); });
     if (!result) return;
@@ -75,7 +80,8 @@ void SnapshotSender::read_part(SnapshotSendTask task, ReadResult* read_result) {
 }
 
 PartLimits SnapshotSender::part_limits() const {
-  if (turn.env.buggify(VnodeFaultPoint::kSingleRecordSnapshotPart)) return {1, 1};
+  if (turn.env.buggify(VnodeFaultPoint::kSingleRecordSnapshotPart))
+    return {.records = 1, .bytes = 1};
   return {uint32_t(turn.env.knobs.vnode.part_records), turn.env.knobs.vnode.part_bytes};
 }
 
@@ -107,6 +113,8 @@ absl::Status SnapshotSender::consume_clock(NodeNumber to, const ReadResult& resu
   absl::Status decoded = decode_stored_vnode(vnode.id, result.records, &stored);
   if (!decoded.ok()) return decoded;
   if (!stored.exists) return absl::DataLossError("vnode state record is missing");
+  // Voids are dots that were lost with a disk. The base (the clock's gap-free prefix) includes
+  // them, but the transferred clock does not, so that no owner waits for them (D9).
   state_.sessions_.set_clock(to, decode_status(stored.record).seals.without_voids(stored.clock),
                              stored.clock.base());
   return absl::OkStatus();
@@ -153,6 +161,7 @@ absl::Status SnapshotSender::add_log(const std::vector<Record>& records, pb::Sna
     if (!parse_dot_name(std::string_view(row.key).substr(kTablePrefixBytes), &dot)) {
       return absl::DataLossError("corrupt dot log record: invalid key");
     }
+    // A dot of a dropped bucket has no effect, and is sent without data.
     if (record.is_void() || !turn.configuration.bucket(record.bucket_id())) {
       to_pb(dot, part->add_voids());
       continue;
@@ -184,7 +193,7 @@ void SnapshotSender::end_idle_sessions() {
   const SnapshotSessionTable& sessions = state_.sessions_;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   for (const NodeNumber to : sessions.receivers()) {
-    // `peers` rather than `receivers`, because an incomplete former owner also fetches snapshots.
+    // `peers` includes former owners, which fetch a snapshot if they need a full copy to hand off.
     const bool receiver_left = !contains(vnode.roles.peers, to);
     const bool timed_out =
         sessions.has_timed_out(to, now_us, turn.env.knobs.vnode.snapshot_idle_timeout_us) ||

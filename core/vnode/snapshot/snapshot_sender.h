@@ -1,4 +1,6 @@
-// Sends a snapshot, a full copy of the vnode, to another owner (D16). The receiver requests it one
+// Sends a snapshot, a full copy of the vnode, to another owner (D16). It consists of the entries,
+// then the log of recent mutations (dot log), then the stored results of idempotent requests. Each
+// part also carries the vnode clock, the set of dots in the snapshot. The receiver requests one
 // part at a time. All parts are read from one disk snapshot, and a lost part is resent unchanged.
 // Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once

@@ -31,9 +31,10 @@ SnapshotSessionTable::Action SnapshotSessionTable::handle_request(NodeNumber rec
   SnapshotSession& session = it->second;
   // The receiver began a new session while a part was being read. It will retry.
   if (session.receiver_session != pull.receiver_session()) return Action::kNone;
+  // The receiver learns the sender's session ID only from part 0.
   if (pull.part() != 0 && pull.session() != session.id) return Action::kReject;
   session.requested_us = now_us;
-  if (session.encoded_part.empty()) return Action::kNone;
+  if (session.encoded_part.empty()) return Action::kNone;  // the part is still being read
   if (pull.part() == session.part) return Action::kResend;
   if (pull.part() != session.part + 1 || !session.next) return Action::kNone;
   session.part = pull.part();
@@ -95,6 +96,7 @@ std::optional<SnapshotPosition> position_after(Table table, const ReadResult& ro
   if (table == Table::kResults && !rows.more) return std::nullopt;
   SnapshotPosition position;
   position.table = rows.more ? table : Table::kResults;
+  // Appending a zero byte yields the smallest name after the last row.
   if (rows.more) position.name = rows.records.back().key.substr(kTablePrefixBytes) + '\0';
   return position;
 }

@@ -1,6 +1,7 @@
-// The sender's state of snapshot transfers (D16), with one session per receiver. It decides how to
-// handle each request for a part and when a session can end. The vnode clock and all parts of a
-// session are read from one disk snapshot.
+// The sender's state of snapshot transfers (D16), with one session per receiver. A transfer copies
+// a whole vnode in parts, which the receiver requests (pulls) one at a time. The table decides how
+// to handle each request and when a session can end. The vnode clock (the set of merged dots) and
+// all parts of a session are read from one disk snapshot.
 // Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 
@@ -47,7 +48,7 @@ struct SnapshotSession {
 class SnapshotSessionTable {
  public:
   enum class Action : uint8_t {
-    kNone,
+    kNone,        // ignore the request
     kReject,      // unknown session; the receiver must abort
     kNewSession,  // begin a session and read its first part
     kResend,      // resend the current part

@@ -1,4 +1,6 @@
-// Tests how a snapshot sender handles requests for parts, and when a session ends.
+// Tests how the sender of a snapshot (a full copy of a vnode) handles requests (pulls) for its
+// numbered parts, and when a session ends. Sender and receiver each have an ID for the session. The
+// last argument of handle_request() is the time in microseconds.
 #include "core/vnode/snapshot/snapshot_session_table.h"
 
 #include <doctest/doctest.h>
@@ -15,9 +17,9 @@ namespace {
 using Action = SnapshotSessionTable::Action;
 
 constexpr NodeNumber kReceiver = 3;
-constexpr uint64_t kId = 70;
+constexpr uint64_t kId = 70;  // the sender's session ID
 constexpr uint64_t kReceiverSession = 5;
-constexpr SnapshotId kView = 9;
+constexpr SnapshotId kDiskSnapshot = 9;
 
 pb::SnapshotPull pull(uint64_t part, uint64_t id = kId,
                       uint64_t receiver_session = kReceiverSession) {
@@ -34,6 +36,7 @@ SnapshotPosition position(const std::string& name) {
   return position;
 }
 
+// A clock (set of merged dots) with the first `base` dots of one replica.
 crdt::VnodeClock clock(uint64_t base) {
   crdt::VnodeClock clock;
   clock.raise_base({1, 1, 1}, base);
@@ -44,12 +47,13 @@ crdt::VnodeClock clock(uint64_t base) {
 SnapshotSessionTable started() {
   SnapshotSessionTable sessions;
   REQUIRE(sessions.handle_request(kReceiver, pull(0), 1000) == Action::kNewSession);
-  sessions.begin(kReceiver, pull(0), kId, kView, 1000);
+  sessions.begin(kReceiver, pull(0), kId, kDiskSnapshot, 1000);
   sessions.set_clock(kReceiver, clock(20), {});
   sessions.check_invariants();
   return sessions;
 }
 
+// A session that has sent its first part. `next` is nullopt if that part is also the last.
 SnapshotSessionTable with_part(std::optional<SnapshotPosition> next) {
   SnapshotSessionTable sessions = started();
   sessions.store_part(kReceiver, "the first", std::move(next));
@@ -98,14 +102,14 @@ TEST_CASE("snapshot sessions: a restarted transfer gets a new session once the p
   sessions.store_part(kReceiver, "the first", position("m"));
   CHECK(sessions.is_outdated(kReceiver, restarted));
   CHECK_FALSE(sessions.is_outdated(kReceiver, pull(0)));
-  CHECK(sessions.end(kReceiver) == kView);
+  CHECK(sessions.end(kReceiver) == kDiskSnapshot);
   CHECK(sessions.empty());
   CHECK(sessions.handle_request(kReceiver, restarted, 1002) == Action::kNewSession);
 }
 
 TEST_CASE("snapshot sessions: the timeout counts from the receiver's last request") {
   SnapshotSessionTable sessions = with_part(position("m"));
-  CHECK_FALSE(sessions.has_timed_out(kReceiver, 1500, 500));
+  CHECK_FALSE(sessions.has_timed_out(kReceiver, 1500, /*timeout_us=*/500));
   CHECK(sessions.has_timed_out(kReceiver, 1501, 500));
   sessions.handle_request(kReceiver, pull(0), 1400);
   CHECK_FALSE(sessions.has_timed_out(kReceiver, 1900, 500));
@@ -117,7 +121,7 @@ TEST_CASE("snapshot sessions: a snapshot is delivered once the receiver announce
   CHECK_MESSAGE(!with_part(position("m")).is_delivered(kReceiver, announced),
                 "parts remain to be sent");
   CHECK(with_part(std::nullopt).is_delivered(kReceiver, announced));
-  announced.is_complete = true;
+  announced.is_complete = true;  // the receiver reports a full copy of the partition
   CHECK_MESSAGE(with_part(position("m")).is_delivered(kReceiver, announced),
                 "received from another owner");
   announced.clock = clock(19);
@@ -129,12 +133,12 @@ TEST_CASE("snapshot sessions: the entries are followed by the dot log and the st
   CHECK(position_after(Table::kDots, rows)->table == Table::kResults);
   CHECK(position_after(Table::kResults, rows) == std::nullopt);
   rows.more = true;
-  rows.records.push_back({record_key({3, 0}, Table::kDots, "d"), ""});
+  rows.records.push_back({record_key({.n = 3, .partition = 0}, Table::kDots, "d"), ""});
   for (const Table table : {Table::kDots, Table::kResults}) {
     const std::optional<SnapshotPosition> next = position_after(table, rows);
     REQUIRE(next);
     CHECK(next->table == table);
-    CHECK(next->name == std::string("d\0", 2));
+    CHECK(next->name == std::string("d\0", 2));  // the smallest name after "d"
   }
 }
 

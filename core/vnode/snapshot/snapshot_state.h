@@ -1,5 +1,5 @@
 // The state that is private to SnapshotSender and SnapshotReceiver. A snapshot is a full copy of a
-// vnode.
+// vnode, which another owner fetches in parts. A task is parked while it waits for a disk read.
 #pragma once
 
 #include <optional>
@@ -24,7 +24,8 @@ struct SnapshotSendTask {
 };
 
 // Scans the local entries at the end of an incoming snapshot, to find those that the snapshot
-// lacks.
+// lacks, because the sender may have removed them. In a Redis key, a member is a set element or
+// hash field, and the header consists of all other entries.
 struct SnapshotScanTask {
   static constexpr TaskKind kKind = TaskKind::kSnapshotScan;
   static bool is_background() { return true; }

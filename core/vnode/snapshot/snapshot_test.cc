@@ -1,4 +1,10 @@
-// Tests for snapshots, which a vnode receives when its missing dots are no longer in any log (D16).
+// Tests for snapshots: full copies of a vnode, which an owner requests (pulls) in parts when its
+// missing dots are no longer in any log, so that gossip (anti-entropy) cannot resend them (D16).
+//
+// A wiped node has restarted with an empty disk. A vnode's clock is the set of dots that it has
+// merged, and a snapshot's clock is applied after its last part. quiesce(n) runs n rounds of
+// anti-entropy, one second apart.
+// Labels such as D16 refer to rules in docs/internals/replication.md.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -60,7 +66,7 @@ bool is_part(const VnodeHarness::Packet& packet) {
   return parse_packet(packet).has_snapshot_part();
 }
 
-// Writes a set that needs many snapshot parts, and wipes node 3.
+// Writes a set of 2500 elements, which needs 25 snapshot parts, and wipes node 3.
 void fill_and_wipe(VnodeHarness& harness) {
   harness.quiesce();
   std::vector<std::string> elements;
@@ -104,7 +110,8 @@ void check_converges(VnodeHarness& harness, size_t members) {
 
 }  // namespace
 
-// Otherwise each announcement of a new owner would make the others look up all its missing dots.
+// The notification is gossip with the flag `unlogged`. If it were repeated, each status report
+// (announcement) of a new owner would make the others look up all its missing dots.
 TEST_CASE("snapshot: an owner that is receiving one is not notified again that it needs one") {
   VnodeHarness harness(3);
   fill_and_trim_logs(harness);
@@ -149,6 +156,7 @@ TEST_CASE("snapshot: the sender ends the session if the receiver got the data fr
   CHECK_FALSE(sending());
 }
 
+// A dot is settled when it is added to the clock.
 TEST_CASE("snapshot: the log of a hot key is settled as it arrives, and not kept in memory") {
   VnodeHarness harness(3);
   fill_and_trim_logs(harness);
@@ -163,7 +171,7 @@ TEST_CASE("snapshot: the log of a hot key is settled as it arrives, and not kept
     return true;
   });
   CHECK(harness.snapshots_received(3) == 1);
-  CHECK(kept < 100);
+  CHECK(kept < 100);  // less than one part's worth of the 1000 log records
   CHECK(harness.counter_value(3, "hot") == 1000);
 }
 
@@ -183,8 +191,8 @@ TEST_CASE("snapshot: changes made during the transfer are neither lost nor undon
   CHECK(harness.snapshots_received(3) >= 1);
 }
 
-// Snapshot entries are stored without an explicit causal context. Merges must still use their
-// implicit context.
+// Snapshot entries are stored without an explicit causal context (the dots that they have seen), so
+// none counts as unstripped. Merges must still use their implicit context.
 TEST_CASE("snapshot: a late delta between two parts does not resurrect removed data") {
   for (const bool restarts : {false, true}) {
     CAPTURE(restarts);
@@ -212,7 +220,7 @@ TEST_CASE("snapshot: a late delta between two parts does not resurrect removed d
 
 // The snapshot's clock covers the entry's dots, so no owner would send them again.
 TEST_CASE("snapshot: is not completed if a failed read prevented an entry from being merged") {
-  VnodeHarness harness(3, 0);
+  VnodeHarness harness(3, /*cache_bytes=*/0);
   fill_and_wipe(harness);
   REQUIRE(deliver_parts(harness, 1));
   harness.disk(3).reads_to_fail = 1;
@@ -222,8 +230,8 @@ TEST_CASE("snapshot: is not completed if a failed read prevented an entry from b
   CHECK(harness.snapshots_received(3) == 1);
 }
 
-// Messages from a retired sender are rejected, including those that are waiting for the disk. The
-// clock must not be joined as if they had been merged.
+// A restart retires the sender's replica ID. Its messages are then rejected, including those that
+// are waiting for the disk. The clock must not be joined as if they had been merged.
 TEST_CASE("snapshot: is not completed if its sender is retired before all parts are merged") {
   VnodeHarness harness(3);
   fill_and_trim_logs(harness);
@@ -342,7 +350,7 @@ TEST_CASE("snapshot: completes after a sender restart, a receiver restart or a l
 }
 
 TEST_CASE("snapshot: part requests respect handoff_bytes_per_s") {
-  for (const uint64_t bytes_per_s : {0, 2000}) {
+  for (const uint64_t bytes_per_s : {0, 2000}) {  // 0 is unlimited
     CAPTURE(bytes_per_s);
     VnodeHarness harness(3);
     fill_and_wipe(harness);
@@ -384,12 +392,11 @@ TEST_CASE("D16: a removed element is not resurrected by a late addition during a
   harness.run_until_idle(2);
   harness.deliver_all();
   harness.packets = additions;
-  check_converges(harness, 3);
+  check_converges(harness, 3);  // a, b and c
 }
 
-// Found by randomized histories. The sender restarts during the snapshot, and a duplicated request
-// starts a new session with a newer view of the disk. A part of that session must not complete the
-// first one.
+// The sender restarts during the snapshot, and a duplicated request starts a new session with a
+// newer view of the disk. A part of that session must not complete the first one.
 TEST_CASE("snapshot: parts of two sessions are never combined") {
   VnodeHarness harness(2);
   harness.quiesce();
@@ -428,8 +435,9 @@ TEST_CASE("snapshot: parts of two sessions are never combined") {
   for (const uint32_t node : {1, 2}) CHECK(harness.members(node, "s") == Members{"new", "old"});
 }
 
-// Found by seed 180 of membership-churn. The end of a part depends not only on its start but also,
-// for example, on the buckets that exist when it is read.
+// The end of a part depends not only on its start but also, for example, on the buckets that exist
+// when it is read. Here a second read would return 1000 records instead of 10. The receiver gets
+// only the first response, so the next part would skip the entries in between.
 TEST_CASE("D16: a part that is requested again is resent unchanged") {
   vordb::Knobs knobs;
   VnodeHarness harness(3, VnodeHarness::kCacheBytes, knobs);
@@ -448,7 +456,8 @@ TEST_CASE("D16: a part that is requested again is resent unchanged") {
   check_converges(harness, 2500);
 }
 
-// Each addition shares an element with the next one, so they all form one causal delta.
+// Each addition shares an element with the next one, so they all form one causal delta, a set of
+// mutations that gossip must send in one message. It has 300 elements of 64 KiB.
 TEST_CASE(
     "snapshot: replaces a causal delta that is too large for one message, and blocks no key") {
   VnodeHarness harness(3);

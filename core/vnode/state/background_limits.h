@@ -41,7 +41,7 @@ class SlotLeases {
 };
 
 // Rate-limits transfers whose size is known only afterwards: check allows(), transfer the data, and
-// then call charge(). Permits a burst of kTickMs.
+// then call charge(). Permits a burst of one shard tick (kTickMs).
 class ByteRateLimit {
  public:
   bool allows(uint64_t now_us) const { return busy_until_us_ <= now_us + kTickMs * 1000; }
@@ -62,11 +62,12 @@ class ByteRateLimit {
 class ExpansionBudget {
  public:
   static constexpr uint64_t kBytes = 16 << 20;
+  static constexpr uint64_t kExpiryUs = 10'000'000;  // counted from the last charge
 
   bool is_exhausted(uint64_t now_us) const { return bytes_ >= kBytes && now_us < expiry_us_; }
   void charge(uint64_t bytes, uint64_t now_us) {
     bytes_ = (now_us < expiry_us_ ? bytes_ : 0) + bytes;
-    expiry_us_ = now_us + 10'000'000;
+    expiry_us_ = now_us + kExpiryUs;
   }
   void release(uint64_t bytes) { bytes_ -= std::min(bytes, bytes_); }
 

@@ -29,11 +29,11 @@ struct Waiter {
   OpId op = 0;
   NodeNumber from = 0;
   uint16_t shard = 0;
-  uint64_t partition_version = 0;
+  uint64_t partition_version = 0;  // identifies the set of owners that the coordinator knew
   uint64_t timestamp_ms = 0;
   crdt::Dot dot;
-  std::string causal_token;
-  std::string result = {};  // types::Edit::result
+  std::string causal_token;  // lets the client's later requests observe this mutation
+  std::string result = {};   // the data type's response to the client (types::Edit::result)
   VORDB_FIELDS(Waiter, op, from, shard, partition_version, timestamp_ms, dot, causal_token, result)
 };
 // A coordinator waiting for data sent by another owner (`source`) to become durable locally.
@@ -67,7 +67,7 @@ struct Delta {
   std::string key;
   LoggedDot logged_dot;
   std::optional<AckRequest> ack_request;
-  bool needs_dependencies = false;  // must be sent together with its dependencies
+  bool needs_dependencies = false;  // must be sent with the earlier mutations of its entries
   VORDB_FIELDS(Delta, bucket, key, logged_dot, ack_request, needs_dependencies)
 };
 // Notes that the group writes a replication log record for a key that can expire. Tasks check these
@@ -76,10 +76,10 @@ struct LoggedKey {
   BucketId bucket = 0;
   std::string key;
   bool affects_data = false;  // the mutation touches more than the key's expiration time
-  bool is_purge = false;      // see LoggedDot::is_purge
+  bool is_purge = false;      // it removes expired data or is a step of a large deletion
   VORDB_FIELDS(LoggedKey, bucket, key, affects_data, is_purge)
 };
-// A reply that reports a key as expired. It is delayed until the persisted bound on the clock has
+// A reply that reports a key as expired. It is delayed until the persisted bound on timestamps has
 // passed the expiration time. Otherwise the key could reappear after a restart (D14).
 struct DelayedReply {
   Envelope envelope;
@@ -113,7 +113,7 @@ struct CommitGroup {
   // Per replica, the highest counter in any entry's stored causal context, as of this batch.
   crdt::VersionVector unstripped_contexts;
   Hlc lowest_hlc = Hlc{UINT64_MAX};    // lowest timestamp of the group's local mutations
-  Hlc highest_hlc;                     // the vnode's HLC when the batch was closed
+  Hlc highest_hlc;                     // the vnode's hybrid logical clock when the batch was closed
   std::optional<Hlc> hlc_upper_bound;  // set if this batch raises the shard's HlcUpperBound
   uint64_t expanded_bytes = 0;         // bytes charged to the shard's ExpansionBudget
   bool resumes_scans = false;          // garbage collection resumes once the batch is durable

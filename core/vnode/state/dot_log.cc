@@ -96,6 +96,7 @@ KeyRange DotLog::key_range(BucketId bucket, std::string_view key) const {
 }
 
 std::vector<KeyRange> DotLog::data_ranges(BucketId bucket, std::string_view key) const {
+  // The meta entry holds the expiration time. The ranges lie before and after its rows.
   const std::string meta_row =
       row(id_, Table::kEntryDots, entry_dots_prefix(bucket, key, crdt::meta_subkey()));
   return {{row(id_, Table::kEntryDots, key_begin(bucket, key)), meta_row},

@@ -28,7 +28,7 @@ namespace vordb::vnode {
 
 struct LoggedDot {
   crdt::Dot dot;
-  std::vector<std::string> subkeys;          // entries that the mutation touched
+  std::vector<std::string> subkeys;          // identify the key's entries that the mutation touched
   std::optional<KeyedResult> stored_result;  // set if the request had an idempotency key
   // The mutation removed data of an expired set or counter, or is a non-final step of a large
   // deletion. A later write to the key must not be replicated without it.
@@ -56,7 +56,8 @@ class DotLog {
   // Restores the number of purge rows on disk at startup.
   void recover(size_t purge_count) { purge_count_ = purge_count; }
 
-  // Writes a dot's record and index rows. `group` must be the group that adds the dot to the clock.
+  // Writes a dot's record and index rows to the column family `family`. `group` must be the batch
+  // that marks the dot as merged. It counts the dots that still lack a record.
   void write(BucketId bucket, std::string_view key, const LoggedDot& logged_dot, Family family,
              CommitGroup& group);
   // Like write(), for a void dot: one without effect because its bucket was dropped.

@@ -27,6 +27,7 @@ ReplicaStatus decode_status(const pb::VnodeState& from) {
   for (const pb::ReplicaClock& row : from.sealed()) {
     crdt::VnodeClock known;
     join_from_pb(row, &known);
+    // A replica may have been sealed before any of its dots had arrived.
     status.seals.add(known.empty() ? crdt::VnodeClock::Replica{from_pb(row.replica()), 0, {}}
                                    : known.replicas()[0]);
   }
@@ -66,6 +67,7 @@ crdt::VnodeClock DurableState::exposed_dots() const {
 const std::shared_ptr<const ReadToken>& DurableState::token(PlacementId placement) {
   if (read_state_.token) return read_state_.token;
   ReadToken token{{placement, hlc, crdt::CausalPast(clock)}, {}};
+  // Sealed replica IDs issue no more dots, so the token covers them as a whole.
   for (const auto& [node, below] : status.seals.sealed_below())
     token.decoded.past.add_generations_below(below);
   token.encoded = encode_token(token.decoded);

@@ -71,14 +71,16 @@ struct DurableState {
   // owner has those mutations, so peers must not wait for them.
   crdt::VnodeClock clock_without_voids() const { return status.seals.without_voids(clock); }
 
-  // Records that a read returned a dot of a set or counter that is not in `clock`.
+  // Records that a read returned a dot of a set or counter that is not in `clock`. A later removal
+  // through this node must cancel everything that the node has shown (D19).
   void record_exposed(const crdt::Dot& dot) { read_state_.exposed_dots.raise(dot); }
   // Returns at least the dots of all set and counter entries that responses have shown (D19).
   crdt::VnodeClock exposed_dots() const;
 
   // The number of batches that have become durable since the vnode started.
   uint64_t durable_commit_count() const { return read_state_.durable_commit_count; }
-  // Returns the causal token for a read of the current durable state.
+  // Returns the causal token for a read of the current durable state: a summary of the merged
+  // mutations, which the client can pass to later requests.
   const std::shared_ptr<const ReadToken>& token(PlacementId placement);
 
  private:

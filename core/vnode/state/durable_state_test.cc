@@ -1,3 +1,9 @@
+// Tests a vnode's state as of its last durable batch (commit group).
+//
+// A replica ID is {node, incarnation (disk), generation (start)}. The fence holds each node's
+// latest ID, and earlier IDs are retired. Sealing a retired ID raises its base, the counter up to
+// which the clock (the set of merged dots) has no gaps. Dots that only a seal has added are void.
+// `unstripped_contexts` has the highest dots that stored entries still refer to.
 #include "core/vnode/state/durable_state.h"
 
 #include <doctest/doctest.h>
@@ -42,7 +48,7 @@ TEST_CASE("durable state: reflects exactly the durable batches") {
   CHECK(durable.has_batch);
   CHECK(durable.clock.base_of(kSelf) == 2);
   CHECK(durable.hlc == Hlc{50});
-  CHECK(!durable.status.fence.latest(2));
+  CHECK(!durable.status.fence.latest(/*node=*/2));
 
   CommitGroup next;
   next.sealed_bases = {{kRetired, 7}};
@@ -69,14 +75,14 @@ TEST_CASE("durable state: reports the contexts of retired replicas and the seale
   CHECK(retired_contexts(durable, configuration).empty());
   CommitGroup fencing;
   fencing.status = durable.status;
-  fencing.status->fence.raise({2, 17, 1});
+  fencing.status->fence.raise({2, 17, 1});  // retires kRetired
   fencing.unstripped_contexts.raise(kRetired, 9);
   durable.advance(fencing);
   CHECK(retired_contexts(durable, configuration).get(kRetired) == 9);
   CHECK(sealed_counters(durable).empty());
   CommitGroup sealing;
   sealing.status = durable.status;
-  sealing.status->seals.add({kRetired, 0, {}});
+  sealing.status->seals.add({kRetired, 0, {}});  // none of its dots had arrived
   sealing.sealed_bases = {{kRetired, 9}};
   durable.advance(sealing);
   CHECK(durable.unstripped_contexts.empty());
@@ -89,7 +95,7 @@ TEST_CASE("replica status: round-trips through the state record") {
   ReplicaStatus status;
   status.fence.raise(kSelf);
   status.fence.raise({2, 17, 3});
-  status.seals.add({kRetired, 4, {{6, 6}, {9, 9}}});
+  status.seals.add({kRetired, 4, {{6, 6}, {9, 9}}});  // dots 1 to 4, 6 and 9
   status.seals.set_sealed_below({2, 17, 3});
   status.is_activated = true;
   vordb::pb::VnodeState record;

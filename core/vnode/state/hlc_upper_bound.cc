@@ -13,7 +13,7 @@ Hlc HlcUpperBound::target(Hlc clock_time, const Instant& now, const VnodeKnobs& 
 }
 
 bool HlcUpperBound::is_lead_low(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs) const {
-  return target(clock_time, now, knobs, 2) > written_bound_;
+  return target(clock_time, now, knobs, /*divisor=*/2) > written_bound_;
 }
 
 bool HlcUpperBound::begin_renewal(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs) {
@@ -27,7 +27,8 @@ std::optional<Hlc> HlcUpperBound::raise(Hlc batch_hlc, Hlc clock_time, const Ins
                                         const VnodeKnobs& knobs) {
   is_renewing_ = false;
   if (batch_hlc <= written_bound_ && !is_lead_low(clock_time, now, knobs)) return std::nullopt;
-  const Hlc raised = std::max({batch_hlc, written_bound_, target(clock_time, now, knobs, 1)});
+  const Hlc raised =
+      std::max({batch_hlc, written_bound_, target(clock_time, now, knobs, /*divisor=*/1)});
   if (raised == written_bound_) return std::nullopt;
   written_bound_ = raised;
   return raised;

@@ -5,6 +5,10 @@
 // The bound is therefore kept some way ahead of the HLCs, and its updates are piggybacked on
 // ordinary write batches. An extra batch is written only while an owner needs time to advance, for
 // example to collect garbage, so an idle node writes nothing.
+//
+// The bound has two leads: one over the wall clock, and a shorter one over the HLC, which matters
+// only if the HLC is ahead of the wall clock. Each restart moves the HLC up to the bound, so a long
+// lead over the HLC would let repeated restarts push it far ahead.
 #pragma once
 
 #include <algorithm>
@@ -32,7 +36,8 @@ class HlcUpperBound {
   // raising it.
   bool begin_renewal(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs);
   // Returns the bound to write with a batch whose highest timestamp is `batch_hlc`, or nullopt if
-  // the current bound suffices. `clock_time` is the vnode's current HLC reading.
+  // the current bound suffices. `clock_time` is the vnode's current HLC reading. Called for every
+  // batch, and ends the renewal that begin_renewal() has begun, if any.
   std::optional<Hlc> raise(Hlc batch_hlc, Hlc clock_time, const Instant& now,
                            const VnodeKnobs& knobs);
   void mark_durable(Hlc hlc_upper_bound);
@@ -46,9 +51,9 @@ class HlcUpperBound {
   bool operator==(const HlcUpperBound&) const = default;
 
  private:
-  // Returns the current time plus 1/`divisor` of the configured lead.
+  // Returns the later of the wall clock and `clock_time`, each advanced by 1/`divisor` of its lead.
   static Hlc target(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs, uint64_t divisor);
-  // Whether less than half of the bound's lead over the HLC remains.
+  // Whether less than half of either lead remains.
   bool is_lead_low(Hlc clock_time, const Instant& now, const VnodeKnobs& knobs) const;
 
   Hlc start_;

@@ -1,3 +1,8 @@
+// Tests the persisted upper bound on a shard's hybrid logical clocks (HLCs), above which they
+// resume after a restart. Here it leads the wall clock by 2000 ms and the HLC by 250 ms.
+//
+// raise(batch timestamp, HLC, wall clock) returns a new bound if one must be written with a batch.
+// A renewal is an extra batch for that purpose, written only while a requested time is not covered.
 #include "core/vnode/state/hlc_upper_bound.h"
 
 #include <doctest/doctest.h>
@@ -37,9 +42,10 @@ TEST_CASE("upper bound: is rewritten only when half of its lead is used up") {
   uint64_t rows = 0;
   for (uint64_t now = kNow; now < kNow + 10'000; now += 10) {
     rows += hlc_upper_bound.raise(ms(now), ms(now), at_ms(now), kKnobs).has_value();
+    // About half of the lead always remains.
     CHECK(hlc_upper_bound.written_bound() >= ms(now + 900));
   }
-  CHECK(rows <= 11);
+  CHECK(rows <= 11);  // the first write, and one per second
 }
 
 TEST_CASE("upper bound: is raised immediately for a higher timestamp") {
@@ -69,6 +75,7 @@ TEST_CASE("upper bound: is renewed only until the requested time is covered") {
   // If the requested time is in the future, the lead is maintained until then.
   hlc_upper_bound.request(ms(kNow + 180'000));
   const uint64_t kept = renewals_until(kNow + 120'000, kNow + 240'000);
+  // The lead is maintained for 60 s, by one renewal every 1 to 2 s.
   CHECK(kept >= 30);
   CHECK(kept <= 70);
 }
@@ -90,7 +97,7 @@ TEST_CASE("upper bound: the durable value never decreases") {
 
 // Each run starts above the previous bound, writes immediately, and crashes.
 TEST_CASE("upper bound: stays close to the wall clock over 100 consecutive restarts") {
-  Hlc row;
+  Hlc row;  // the bound on disk
   for (uint64_t restart = 0; restart < 100; ++restart) {
     const Instant now = at_ms(kNow + restart * 10);
     HlcUpperBound hlc_upper_bound(row);
@@ -101,6 +108,7 @@ TEST_CASE("upper bound: stays close to the wall clock over 100 consecutive resta
       row = *raised;
     CHECK(row >= first);
   }
+  // The elapsed time, the lead over the wall clock, and per restart the lead over the HLC + 1 ms.
   CHECK(row < ms(kNow + 1000 + 2000 + 100 * 251));
 }
 

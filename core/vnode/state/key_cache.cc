@@ -10,10 +10,10 @@ namespace vordb {
 
 namespace {
 
-// The metadata of a register's single live dot. The value is stored after it.
+// The metadata of a register's single live dot (the write in effect). The value follows it.
 struct PackedDot {
   Number incarnation;
-  Number life;
+  Number generation;
   Number counter;
   Number hlc;
   Number expires_at_ms;
@@ -24,6 +24,7 @@ struct PackedDot {
 static_assert(std::has_unique_object_representations_v<PackedDot>,
               "PackedDot must not contain padding");
 
+// Whether PackedDot can represent the entry: one write, and all other fields at their defaults.
 bool can_pack(const crdt::Entry& entry) {
   if (entry.live.size() != 1 || !entry.context.empty() || entry.baseline != crdt::Baseline{})
     return false;
@@ -53,7 +54,7 @@ void pack(std::string_view key, const crdt::Entry& entry, bool is_redis, std::st
 std::string_view unpack(std::string_view buffer, crdt::LiveDot& live) {
   PackedDot packed;
   std::memcpy(&packed, buffer.data(), sizeof packed);
-  live.dot = {{packed.node, packed.incarnation, packed.life}, packed.counter};
+  live.dot = {{packed.node, packed.incarnation, packed.generation}, packed.counter};
   live.payload.hlc.word = packed.hlc;
   live.payload.expires_at_ms = packed.expires_at_ms;
   live.payload.is_tombstone = packed.tombstone != 0;
@@ -113,6 +114,7 @@ const KeyState* KeyCache::peek(uint64_t hash, BucketId bucket, std::string_view 
   }
   const std::string_view subkey = unpack(found->packed(), unpack_buffer_.entry->live[0]);
   std::string& current = unpack_buffer_.state.entries[0].subkey;
+  // The two possible subkeys differ in length.
   if (current.size() != subkey.size()) current = subkey;
   return &unpack_buffer_.state;
 }
@@ -121,16 +123,16 @@ void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key,
                    std::shared_ptr<KeyState> state) {
   if (state->entries.size() == 1 && crdt::is_single_value(state->entries[0].subkey))
     return put_value(hash, bucket, key, state->entries[0].subkey, state->entries[0].entry);
-  put(hash, bucket, key, nullptr, false, std::move(state));
+  put(hash, bucket, key, /*packed=*/nullptr, /*is_redis=*/false, std::move(state));
 }
 
 void KeyCache::put_value(uint64_t hash, BucketId bucket, std::string_view key,
                          std::string_view subkey, const SharedEntry& entry) {
   if (entry && can_pack(*entry))
-    return put(hash, bucket, key, entry.get(), subkey == crdt::kStringSubkey, nullptr);
+    return put(hash, bucket, key, entry.get(), subkey == crdt::kStringSubkey, /*state=*/nullptr);
   auto state = std::make_shared<KeyState>();
   state->set(subkey, entry);
-  put(hash, bucket, key, nullptr, false, std::move(state));
+  put(hash, bucket, key, /*packed=*/nullptr, /*is_redis=*/false, std::move(state));
 }
 
 // Exactly one of `packed` and `state` is non-null.
@@ -145,7 +147,7 @@ void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key, const c
   }
   uint32_t index = locate(hash, bucket, key);
   if (index == kNoSlot) {
-    erase(hash);
+    erase(hash);  // another key with the same hash, if any
     evict_for(bytes);
     if (free_slots_.empty()) {
       index = uint32_t(slot_count_++);
@@ -175,7 +177,8 @@ bool KeyCache::update(uint64_t hash, BucketId bucket, std::string_view key, std:
                       const SharedEntry& entry) {
   const uint32_t index = locate(hash, bucket, key);
   if (index == kNoSlot) return false;
-  if (!redis::is_header(subkey)) return true;  // the subkeys of the other types all sort lower
+  // Redis elements and fields are not cached. Every subkey of the other types counts as header.
+  if (!redis::is_header(subkey)) return true;
   if (subkey == crdt::kRegisterSubkey || (subkey == crdt::kStringSubkey && !slot(index).state)) {
     put_value(hash, bucket, key, subkey, entry);
     return true;

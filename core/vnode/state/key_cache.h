@@ -49,7 +49,8 @@ class KeyCache {
   void put_value(uint64_t hash, BucketId bucket, std::string_view key, std::string_view subkey,
                  const SharedEntry& entry);
 
-  // Applies an entry that became durable. Returns false if the key is not cached.
+  // Applies an entry that became durable, which `subkey` identifies within the key. Returns false
+  // if the key is not cached.
   bool update(uint64_t hash, BucketId bucket, std::string_view key, std::string_view subkey,
               const SharedEntry& entry);
 
@@ -77,7 +78,7 @@ class KeyCache {
     BucketId bucket = 0;
     uint32_t bytes = 0;  // memory usage; 0: the slot is free
     uint32_t key_bytes = 0;
-    bool is_referenced = false;
+    bool is_referenced = false;       // hit since the CLOCK hand last passed
     std::string buffer;               // the key, followed by the packed state
     std::shared_ptr<KeyState> state;  // null if packed
 

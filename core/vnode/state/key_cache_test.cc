@@ -1,4 +1,6 @@
 // Tests the key cache: bounded size, CLOCK eviction, and isolation of readers from later updates.
+// The first argument of each cache call is the hash of the key. A state with one entry under the
+// subkey "" is a register.
 #include "core/vnode/state/key_cache.h"
 
 #include <doctest/doctest.h>
@@ -15,7 +17,8 @@ constexpr BucketId kBucket = 1;
 
 SharedEntry entry(std::string value) {
   auto result = std::make_shared<crdt::Entry>();
-  result->live.push_back({{{1, 16, 1}, 1}, {.value = std::move(value)}});
+  result->live.push_back(
+      {{{.node = 1, .incarnation = 16, .generation = 1}, 1}, {.value = std::move(value)}});
   return result;
 }
 
@@ -76,6 +79,7 @@ TEST_CASE("key cache: never holds more than its capacity") {
     CHECK(is_cached(cache, n));
   }
   for (uint64_t n = 0; n < 500; ++n) held += is_cached(cache, n);
+  // Values have 100 to 4300 bytes, 2200 on average, so about 20 keys fit.
   CHECK(held >= 8);
   CHECK(held < 100);
   for (uint64_t n = 0; n < 500; ++n) cache.erase(n);
@@ -161,7 +165,7 @@ TEST_CASE("key cache: a copy is independent of the original") {
 TEST_CASE("key cache: a copy evicts the same keys as the original") {
   KeyCache cache(20'000);
   for (uint64_t n = 0; n < 30; ++n) put(cache, n);
-  for (uint64_t n = 20; n < 25; ++n) is_cached(cache, n);
+  for (uint64_t n = 20; n < 25; ++n) is_cached(cache, n);  // marks them as recently hit
   KeyCache copy = cache;
   for (uint64_t n = 100; n < 110; ++n) put(cache, n);
   for (uint64_t n = 100; n < 110; ++n) put(copy, n);
@@ -175,6 +179,8 @@ TEST_CASE("key cache: packed and unpacked states round-trip") {
   const crdt::LiveDot one = {{{3, 17, 5}, 9},
                              {.hlc = {1234}, .expires_at_ms = 99, .value = std::string("a\0b", 3)}};
   const crdt::LiveDot removed = {{{4, 18, 6}, 10}, {.hlc = {1235}, .is_tombstone = true}};
+  // The cache packs an entry with one write (live dot) and no causal context into a flat buffer.
+  // Only the first two entries qualify.
   std::vector<crdt::Entry> entries(5);
   entries[0].live = {one};
   entries[1].live = {removed};

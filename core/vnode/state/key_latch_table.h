@@ -1,7 +1,7 @@
 // Per-key latches that serialize a vnode's tasks. While a task waits for the disk, later tasks on
 // the same key are queued, so that none acts on data that another is changing. Independently of the
-// latches, new tasks on all keys can be paused, which the final merge of a snapshot transfer
-// requires.
+// latches, new tasks on all keys can be paused. This keeps the entries unchanged while they are
+// compared with a snapshot (a full copy) from another owner.
 #pragma once
 
 #include <deque>
@@ -19,7 +19,7 @@ class KeyLatchTable {
   // If the task's key is latched, moves the task into the key's queue and returns true.
   bool queue_if_latched(KeyTask& task);
   bool is_latched(const std::string& key) const { return queues_by_key_.contains(key); }
-  // Latches a key, identified by its key_begin().
+  // Latches a key, identified by key_begin(), the encoding of its bucket and name.
   void acquire(const std::string& key) { queues_by_key_.try_emplace(key); }
   // Call when a task on the key ends. Returns the next queued task, which inherits the latch, or
   // releases the latch and returns nullopt.

@@ -1,3 +1,5 @@
+// Tests the per-key latches that serialize a vnode's tasks. named_task(key, name) builds a task in
+// bucket 20, and name_of() returns its name, or "none" if there is no task.
 #include "core/vnode/state/key_latch_table.h"
 
 #include <doctest/doctest.h>

@@ -44,7 +44,7 @@ struct KeyLoadState {
   std::vector<KeyRange> probes;            // replication log index ranges to test for any record
   Box<RedisLoad> redis;                    // for a Redis key; replaces range and point reads
   uint64_t seed = 0;                       // types::LoadPlan::seed
-  bool is_deferred = false;  // nothing is loaded, because the ExpansionBudget is exhausted
+  bool is_deferred = false;  // nothing is loaded, because too many bytes await their commit
 
   // ---- results
   KeyState state;
@@ -77,7 +77,7 @@ struct MutateTask {
   // Monotonic time. Once a dot is assigned, it determines only when progress is reported.
   uint64_t deadline_us = UINT64_MAX;
   bool is_duplicate = false;  // the message was received before; only resend its result
-  std::string result;         // types::Edit::result of the first step
+  std::string result;         // the response to the client, from the first step
   VORDB_FIELDS(MutateTask, mutation, dots, is_admitted, is_purging, is_purged, resume_after_subkey,
                purge_steps, deadline_us, is_duplicate, result)
 };

@@ -1,6 +1,7 @@
-// The lifecycle flags of a vnode: whether it has caught up for a move of its partition to new
-// owners, whether its data is corrupt, and whether it was dropped (erased) after handoff (C19 to
-// C23).
+// The lifecycle flags of a vnode (C19 to C23): whether it has caught up for a move of its partition
+// to new owners, whether its data is corrupt, and whether it was dropped (erased) after handing its
+// data to the new owners. A move is identified by its epoch, the sequence number of the cluster
+// configuration that began it.
 // Labels such as C19 refer to rules in docs/internals/membership.md.
 #pragma once
 

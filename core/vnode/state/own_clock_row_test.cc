@@ -1,3 +1,6 @@
+// Tests when a vnode persists the counter of its own mutations. counter_to_write(newest, lead)
+// returns the value to store, if a write is needed. A sole owner stores `lead` more than its newest
+// counter, to save writes. A vnode with peers uses a lead of 0.
 #include "core/vnode/state/own_clock_row.h"
 
 #include <doctest/doctest.h>

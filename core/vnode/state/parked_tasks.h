@@ -17,14 +17,14 @@
 namespace vordb::vnode {
 
 enum class TaskKind : uint8_t {
-  kKey,
-  kRead,
-  kListing,
-  kCausalDelta,
-  kSnapshotSend,
-  kSnapshotScan,
-  kGarbageScan,
-  kScrub,
+  kKey,           // a mutation, merge or garbage collection of one key
+  kRead,          // a client's read
+  kListing,       // a listing of keys
+  kCausalDelta,   // collects mutations to send to another owner
+  kSnapshotSend,  // reads a part of a full copy for another owner
+  kSnapshotScan,  // compares the local entries with a received copy
+  kGarbageScan,   // searches for data to collect
+  kScrub,         // hashes entries to compare them with another owner's
 };
 
 template <typename Task>

@@ -25,14 +25,14 @@ struct RedisLoad {
     // Whether the fetch picks existing members, as for SPOP, rather than reading a page of a scan.
     // It then does not set `page_end`.
     bool is_sample = false;
-    bool skips_removed = false;  // whether removed entries and reset subtotals are skipped
+    bool skips_removed = false;  // whether removed entries and reset counters are skipped
     bool is_skipping = false;    // the last read found no member, so the next uses a full page
     VORDB_FIELDS(Fetch, begin, end, limit, since, is_sample, skips_removed, is_skipping)
   };
   // The part of the key that is being read. The summary is the header entry with the member counts.
   enum class Stage : uint8_t { kStart, kSummary, kHeader, kMembers, kDone };
 
-  Selection selection;
+  Selection selection;              // the members that the command needs
   uint64_t page_bytes = 2 << 20;    // a page ends after this many bytes of records
   uint64_t max_bytes = UINT64_MAX;  // beyond this, the load ends with `is_too_large`
 

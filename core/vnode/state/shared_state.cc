@@ -83,10 +83,10 @@ void SharedState::update_roles(const Configuration& configuration) {
   if (is_sole_owner()) status.results_since_epoch = roles.idempotency_owner_since;
 }
 
-// The purging owner must have every acknowledged renewal of the expiry, or it would
-// remove data that the renewal kept alive. W owners have such a renewal, so once all but W-1 owners
-// have announced a time after the expiry, one of their announcements includes it. A renewal that is
-// acknowledged later arrived after the key had expired.
+// The owner that removes an expired key must have every acknowledged renewal of its TTL, or it
+// would remove data that the renewal kept alive. W owners have such a renewal, so once all but W-1
+// owners have announced a time after the expiry, one of their announcements includes it. A renewal
+// that is acknowledged later arrived after the key had expired.
 bool SharedState::has_all_renewals(const Bucket& bucket, Hlc expiry,
                                    const Configuration& configuration) const {
   const size_t owners = roles.owners.size();

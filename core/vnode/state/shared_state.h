@@ -1,7 +1,10 @@
 // The state that all features of a vnode (one replica of a partition) share: its role, the merged
 // mutations, the writes in progress, and what it knows of the other owners. The state that only one
-// feature needs is private to that feature. See vnode.h for owners and announcements. The vnode
-// clock is the set of IDs of all mutations that the vnode has merged.
+// feature needs is private to that feature.
+//
+// The vnode clock is the set of all dots that the vnode has merged. Owners periodically report it
+// to each other in announcements. The fence is a table of each node's latest replica ID, which a
+// new vnode must learn before it is activated. A complete vnode has a full copy of the partition.
 // Rules such as D1 are in docs/internals/replication.md, and those such as C22 in membership.md.
 #pragma once
 
@@ -46,7 +49,7 @@ struct SharedState {
   SharedState() = default;  // for decoding a checkpoint
   SharedState(PlacementId placement, const VnodeInit& init, const Configuration& configuration);
 
-  PlacementId id;
+  PlacementId id;  // the partition and the replication factor
   crdt::ReplicaId self;
   Roles roles;
 
@@ -54,15 +57,15 @@ struct SharedState {
   crdt::VnodeClock clock;
   ReplicaStatus status;
   VnodeTime time;
-  UnstrippedEntries unstripped_entries;
-  DotLog log;
+  UnstrippedEntries unstripped_entries;  // entries that still store the dots that they have seen
+  DotLog log;                            // the mutations that some owner may lack
   Lifecycle lifecycle;
   // The state as of the last durable write batch. Clients and other nodes see only this (D1).
   DurableState durable;
 
   // The progress of the other owners.
   PeerViewTable peers;
-  StableTime stable_time;
+  StableTime stable_time;  // all mutations up to this time are merged
 
   // Work in progress.
   UncommittedWrites uncommitted;

@@ -17,6 +17,7 @@ std::vector<crdt::ReplicaId> changed_replicas(const CommitGroup& group,
   const auto add = [&](const crdt::ReplicaId& id) {
     if (id != skipped_replica && (changed.empty() || changed.back() != id)) changed.push_back(id);
   };
+  // The clock grows by single dots, by closing gaps left by lost dots, and by a received snapshot.
   for (const crdt::Dot& dot : group.dots) add(dot.replica);
   for (const crdt::Dot& base : group.sealed_bases) add(base.replica);
   for (const crdt::VnodeClock::Replica& joined : group.snapshot_clock.replicas()) add(joined.id);

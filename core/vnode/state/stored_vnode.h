@@ -1,6 +1,6 @@
 // Reads and writes a vnode's on-disk metadata: a state record with the rarely changing fields, and
-// the vnode clock as one row per replica ID, all in one key range. A write batch writes only the
-// rows that it changes.
+// the vnode clock (the set of merged dots) as one row per replica ID, all in one key range. A write
+// batch (commit group) writes only the rows that it changes.
 #pragma once
 
 #include <vector>
@@ -32,8 +32,8 @@ absl::Status decode_stored_vnode(PlacementId id, const std::vector<Record>& reco
                                  StoredVnode* stored);
 
 void put_clock_row(PlacementId id, const crdt::VnodeClock::Replica& replica, Batch* batch);
-// Writes the rows of `clock` that the commit group changed, except for the row of
-// `skipped_replica`.
+// Writes the rows of `clock` that the commit group changed, except for that of `skipped_replica`.
+// The caller skips the vnode's own row, which it writes separately (own_clock_row.h).
 void put_clock_rows(PlacementId id, const crdt::VnodeClock& clock, const CommitGroup& group,
                     const crdt::ReplicaId& skipped_replica, Batch* batch);
 void put_record(PlacementId id, const pb::VnodeState& record, Batch* batch);

@@ -1,3 +1,6 @@
+// Tests a vnode's on-disk metadata: a state record, and the vnode clock (the set of merged dots) as
+// one row per replica ID. A commit group (write batch) changes the clock by its `dots`, by
+// `sealed_bases` (all dots up to a counter) or by a whole `snapshot_clock`.
 #include "core/vnode/state/stored_vnode.h"
 
 #include <doctest/doctest.h>
@@ -18,8 +21,8 @@ using crdt::VnodeClock;
 
 namespace {
 
-constexpr PlacementId kId{3, 7};
-constexpr ReplicaId kSelf{1, 16, 1};
+constexpr PlacementId kId{.n = 3, .partition = 7};
+constexpr ReplicaId kSelf{.node = 1, .incarnation = 16, .generation = 1};
 constexpr ReplicaId kPeer{2, 16, 1};
 constexpr ReplicaId kOld{2, 16, 0};
 
@@ -52,7 +55,7 @@ Batch full_batch(const VnodeClock& clock) {
   record.set_synced(true);
   Batch batch;
   put_record(kId, record, &batch);
-  put_clock_rows(kId, clock, group, {}, &batch);
+  put_clock_rows(kId, clock, group, /*skipped_replica=*/{}, &batch);
   return batch;
 }
 
@@ -77,19 +80,19 @@ TEST_CASE("stored vnode: a batch writes only the clock rows that it changed") {
   clock.add({kSelf, 4});
   group.dots = {{kSelf, 4}, {kPeer, 6}, {kSelf, 5}};
   Batch dots;
-  put_clock_rows(kId, clock, group, {}, &dots);
-  CHECK(dots.writes() == 2);
+  put_clock_rows(kId, clock, group, /*skipped_replica=*/{}, &dots);
+  CHECK(dots.writes() == 2);  // the rows of kSelf and kPeer
   group = {};
   group.sealed_bases = {{kOld, 9}};
   Batch bases;
-  put_clock_rows(kId, clock, group, {}, &bases);
+  put_clock_rows(kId, clock, group, /*skipped_replica=*/{}, &bases);
   REQUIRE(bases.writes() == 1);
   CHECK(records_of(bases)[0].key == clock_row_key(kId, kOld));
 }
 
 TEST_CASE("stored vnode: corrupt, orphaned and misplaced records are reported as DataLoss") {
   const std::vector<Record> intact = records_of(full_batch(some_clock()));
-  REQUIRE(intact.size() == 4);
+  REQUIRE(intact.size() == 4);  // the state record and three clock rows
   for (size_t i = 0; i < intact.size(); ++i) {
     std::vector<Record> corrupt = intact;
     corrupt[i].value[0] ^= 1;

@@ -1,6 +1,7 @@
-// The unfinished key tasks of a vnode, and the disk reads that tasks of any kind wait for. A
-// started key task is queued and runs once the vnode has handled the current event. Tasks on the
-// same key are serialized (key_latch_table.h).
+// The unfinished key tasks of a vnode (mutations, merges and garbage collection of one key), and
+// the disk reads that tasks of any kind wait for. A started key task is queued and runs once the
+// vnode has handled the current event. Tasks on the same key are serialized: a task that has to
+// wait latches its key, and later tasks queue behind it (key_latch_table.h).
 #pragma once
 
 #include <cstddef>

@@ -1,3 +1,6 @@
+// Tests the scheduling of a vnode's tasks. A task that is parked to wait for a disk read latches
+// its key, so that later tasks on that key wait. named_task(key, name) builds a task, and name_of()
+// returns its name, or "none" if there is no task.
 #include "core/vnode/state/task_table.h"
 
 #include <doctest/doctest.h>
@@ -16,7 +19,7 @@ using vordb::vnode::named_task;
 using vordb::vnode::TaskTable;
 
 TEST_CASE("task table: tasks run in the order in which they were started") {
-  TaskTable tasks(1);
+  TaskTable tasks(/*first_op=*/1);
   tasks.start(named_task("a", "1"));
   tasks.start(named_task("a", "2"));
   CHECK(!tasks.is_idle());
@@ -29,7 +32,7 @@ TEST_CASE("task table: tasks run in the order in which they were started") {
 }
 
 TEST_CASE("task table: a task on a latched key runs after the previous task ends") {
-  TaskTable tasks(1);
+  TaskTable tasks(/*first_op=*/1);
   const KeyTask first = named_task("a", "1");
   const vordb::OpId read = tasks.new_op();
   tasks.park(tasks.begin_wait(KeyTask::kKind), KeyTask(first));
@@ -49,7 +52,7 @@ TEST_CASE("task table: a task on a latched key runs after the previous task ends
 }
 
 TEST_CASE("task table: pause_key_tasks() affects only tasks that are started later") {
-  TaskTable tasks(1);
+  TaskTable tasks(/*first_op=*/1);
   tasks.start(named_task("a", "before"));
   tasks.pause_key_tasks();
   tasks.start(named_task("a", "after"));
@@ -61,6 +64,7 @@ TEST_CASE("task table: pause_key_tasks() affects only tasks that are started lat
   CHECK(name_of(tasks.next_key_task()) == "after");
 }
 
+// The model checker recognizes equivalent states by their fingerprints (hashes).
 TEST_CASE("task table: tables that differ only in operation ids have equal fingerprints") {
   const auto digest = [](vordb::OpId first, int operations) {
     TaskTable tasks(first);

@@ -76,6 +76,7 @@ Box<CommitGroup> UncommittedWrites::take_durable(OpId op) {
   const uint64_t number = open_group_number_ - in_flight_.size();
   Box<CommitGroup> group = std::move(in_flight_.front());
   in_flight_.pop_front();
+  // An entry or result that a later group has overwritten stays in the overlay.
   for (const Change& change : group->changes) {
     const auto it = entries_.find(entry_name(change.bucket, change.key, change.subkey));
     if (it != entries_.end() && it->second.group == number) entries_.erase(it);

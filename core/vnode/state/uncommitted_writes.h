@@ -35,7 +35,8 @@ class UncommittedWrites {
   // Returns the newest group that is not durable yet, or null.
   CommitGroup* newest_group();
 
-  // Records that the open group sets the named entry to `entry`, which is empty for a removal.
+  // Records that the open group sets an entry to `entry`, which is empty for a removal. `name`
+  // consists of the bucket, the key and the subkey.
   void write(const std::string& name, SharedEntry entry);
   // Returns null if the entry has no uncommitted write.
   const SharedEntry* find(const std::string& name) const;
@@ -47,6 +48,7 @@ class UncommittedWrites {
   // Removes the entries with names (bucket, key, subkey) in [begin, end) from the overlay.
   void erase(const std::string& begin, const std::string& end);
 
+  // Stores the result of a request with an idempotency key, so that a retry finds it.
   void add_result(const KeyedResult& result);
   const StoredResult* find_result(const std::string& idempotency_key) const;
 

@@ -1,3 +1,6 @@
+// Tests the writes of a vnode that are not durable yet. They are collected in the open group
+// (batch). close_group(op) submits it as the disk operation `op`, and take_durable(op) completes
+// it. A stored result is the outcome of a request, kept under its idempotency key for retries.
 #include "core/vnode/state/uncommitted_writes.h"
 
 #include <doctest/doctest.h>
@@ -20,6 +23,7 @@ namespace {
 
 constexpr BucketId kBucket = 20;
 
+// A non-empty entry, distinguished by `counter`.
 SharedEntry entry(uint64_t counter) {
   Entry result;
   result.context.raise({1, 16, 1}, counter);
@@ -29,7 +33,7 @@ SharedEntry entry(uint64_t counter) {
 void change(UncommittedWrites& uncommitted, const std::string& key, const std::string& subkey,
             const SharedEntry& to) {
   uncommitted.open_group().in_use = true;
-  uncommitted.open_group().changes.push_back(Change{kBucket, 0, key, subkey, to});
+  uncommitted.open_group().changes.push_back(Change{kBucket, /*hash=*/0, key, subkey, to});
   uncommitted.write(entry_name(kBucket, key, subkey), to);
 }
 

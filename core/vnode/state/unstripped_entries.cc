@@ -11,6 +11,7 @@ using crdt::VersionVector;
 
 namespace {
 
+// An estimate: the name is stored once in `contexts_`, and once per dot in `by_dot_`.
 uint64_t memory_bytes(const std::string& name, const VersionVector& context) {
   constexpr uint64_t kOverheadBytes = 96;
   return (1 + context.components().size()) * (name.size() + kOverheadBytes);
@@ -88,6 +89,7 @@ VersionVector UnstrippedEntries::highest_counters() const {
   VersionVector highest_counters = spilled_;
   for (auto it = by_dot_.begin(); it != by_dot_.end();) {
     const crdt::ReplicaId replica = it->first.replica;
+    // Skip to the next replica. The preceding element has this replica's highest counter.
     it = by_dot_.lower_bound({Dot{replica, UINT64_MAX}, std::string()});
     highest_counters.raise(std::prev(it)->first);
   }

@@ -1,3 +1,6 @@
+// Tests the index of the entries that still store a causal context, the dots that they have seen.
+// The base is the gap-free prefix of the dots that the vnode has merged. A context dot within the
+// base is redundant, and can be stripped (removed). Both are given as one counter per replica.
 #include "core/vnode/state/unstripped_entries.h"
 
 #include <doctest/doctest.h>
@@ -11,7 +14,7 @@ using vordb::vnode::UnstrippedEntries;
 
 namespace {
 
-constexpr ReplicaId kA{1, 16, 1};
+constexpr ReplicaId kA{.node = 1, .incarnation = 16, .generation = 1};
 constexpr ReplicaId kB{2, 16, 1};
 
 VersionVector vector(std::initializer_list<Dot> dots) {
@@ -28,7 +31,7 @@ TEST_CASE("unstripped entries: an entry is returned once the base covers one dot
   UnstrippedEntries unstripped;
   unstripped.update("x", vector({{kA, 3}, {kB, 5}}));
   unstripped.update("y", vector({{kA, 4}}));
-  CHECK(unstripped.find_strippable(vector({{kA, 2}, {kB, 4}}), 10).empty());
+  CHECK(unstripped.find_strippable(vector({{kA, 2}, {kB, 4}}), /*limit=*/10).empty());
   CHECK(unstripped.find_strippable(vector({{kA, 3}}), 10) == Names{"x"});
   CHECK(unstripped.find_strippable(vector({{kB, 9}}), 10) == Names{"x"});
   CHECK(unstripped.find_strippable(vector({{kA, 9}, {kB, 9}}), 10) == Names{"x", "y"});
@@ -68,7 +71,7 @@ TEST_CASE("unstripped entries: highest() returns each replica's maximum over all
   CHECK(unstripped.highest_counters() == vector({{kA, 9}, {kB, 5}}));
   unstripped.update("y", vector({{kA, 1}}));
   CHECK(unstripped.highest_counters() == vector({{kA, 3}, {kB, 5}}));
-  unstripped.erase("x", "y");
+  unstripped.erase(/*begin=*/"x", /*end=*/"y");  // erases only x
   CHECK(unstripped.highest_counters() == vector({{kA, 1}}));
   CHECK(unstripped.size() == 1);
   unstripped.clear();
