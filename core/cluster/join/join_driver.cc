@@ -1,5 +1,6 @@
 #include "core/cluster/join/join_driver.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -78,7 +79,9 @@ void JoinDriver::begin(const ClusterChange& change, Context& ctx) {
       if (m.address == seed->address) return reply(std::nullopt);
       return reply(not_empty("the node already belongs to a cluster with other members"));
     }
-    if (ctx.config().buckets.size() > 3)
+    const auto& names = ctx.config().bucket_names;
+    if (std::any_of(names.begin(), names.end(),
+                    [](const auto& row) { return !is_default_bucket(row.second); }))
       return reply(not_empty("the node has non-default buckets"));
     if (!ctx.config().users.empty()) return reply(not_empty("the node has users"));
   }
