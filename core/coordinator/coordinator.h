@@ -108,6 +108,7 @@ class Coordinator {
   uint64_t omitted_contexts() const { return shared_.responder.omitted_contexts(); }
   // The number of reads that found a stale replica and triggered read repair.
   uint64_t read_repairs() const { return shared_.read_repairs; }
+  const SharedState& state() const { return shared_; }
 
  private:
   void start(ClientRequest&& request, Turn& turn);

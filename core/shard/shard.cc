@@ -689,7 +689,7 @@ void Shard::describe(size_t max_bytes, const VisitField& visit) const {
   };
   const Impl& s = *impl_;
   if (s.membership) describe_actor({ActorKind::kMembership, 0, {}}, **s.membership);
-  describe_actor({ActorKind::kCoordinator, s.index, {}}, *s.coordinator);
+  describe_actor({ActorKind::kCoordinator, s.index, {}}, s.coordinator->state());
   s.vnodes.for_each([&](const vnode::Vnode& vnode) {
     describe_actor({ActorKind::kVnode, s.index, vnode.id()}, vnode.state());
     describe_actor({ActorKind::kVnode, s.index, vnode.id()}, vnode.features());

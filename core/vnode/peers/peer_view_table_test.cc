@@ -106,7 +106,8 @@ TEST_CASE(
   CHECK(!c.peers.agreeing_views(c.context()));
 }
 
-TEST_CASE("peers: all_have() requires an announcement from each receiver's current generation") {
+TEST_CASE(
+    "peers: all_have_dot() requires an announcement from each receiver's current generation") {
   Fixture c;
   const Dot dot{{1, 16, 1}, 4};
   PeerView view = c.view(2);

@@ -59,7 +59,8 @@ TEST_CASE("uncommitted writes: the newest change is visible until its batch is d
   CHECK(uncommitted.empty());
 }
 
-TEST_CASE("uncommitted writes: of_key() returns only that key's entries, including removals") {
+TEST_CASE(
+    "uncommitted writes: entries_of_key() returns only that key's entries, including removals") {
   UncommittedWrites uncommitted;
   change(uncommitted, "k", "a", entry(1));
   change(uncommitted, "k", "b", std::make_shared<const Entry>());

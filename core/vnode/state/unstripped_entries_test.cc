@@ -63,7 +63,8 @@ TEST_CASE("unstripped entries: a query respects its limit, and later queries ret
   CHECK(turns == 2);
 }
 
-TEST_CASE("unstripped entries: highest() returns each replica's maximum over all contexts") {
+TEST_CASE(
+    "unstripped entries: highest_counters() returns each replica's maximum over all contexts") {
   UnstrippedEntries unstripped;
   CHECK(unstripped.highest_counters().empty());
   unstripped.update("x", vector({{kA, 3}, {kB, 5}}));
