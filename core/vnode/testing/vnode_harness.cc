@@ -137,6 +137,7 @@ void VnodeHarness::collect_replies(Node& node) {
     } else if (auto* read = std::get_if<KeyReadReply>(&envelope.message)) {
       responses_[read->op] = {read->error ? nullptr : read->state, read->context};
     } else if (auto* list = std::get_if<KeyListReply>(&envelope.message)) {
+      if (list->error) last_listing_error = list->error->code;
       listings_[list->op] = list->error ? std::nullopt : std::optional(std::move(list->keys));
     }
   }

@@ -91,6 +91,7 @@ class VnodeHarness {
   int64_t counter_value(NodeNumber node, const std::string& key, BucketId bucket = kDefaultCounter);
   // The keys of a bucket; nullopt if the listing was rejected.
   std::optional<std::vector<std::string>> keys(NodeNumber node, BucketId bucket = kDefaultLww);
+  std::optional<ErrorCode> last_listing_error;
   // The causal token that a read of the key returns; null if the read was rejected.
   TokenPtr causal_token(NodeNumber node, const std::string& key, BucketId bucket);
   // The live elements on this node, regardless of whether the key has expired.
