@@ -1,5 +1,6 @@
 // vordb: the server. Reads the settings, locks the data directory and serves until SIGTERM or
-// SIGINT, then drains the requests in flight and exits. SIGHUP reloads the settings.
+// SIGINT, then drains the requests in flight and exits. A second signal ends the drain. SIGHUP
+// reloads the settings.
 //
 // Exit status: 0 clean shutdown, 1 startup failure, 2 invalid settings, 74 disk failure or stall.
 #include <fmt/format.h>
@@ -210,17 +211,22 @@ int wait_for_stop_signal(const std::vector<std::string>& arguments, Settings run
   }
 }
 
+// Consumes and returns a pending SIGTERM or SIGINT. Returns 0 if there is none.
+int take_stop_signal() {
+  sigset_t stop_signals = handled_signals();
+  sigdelset(&stop_signals, SIGHUP);
+  const timespec no_wait{};
+  return std::max(sigtimedwait(&stop_signals, nullptr, &no_wait), 0);
+}
+
 // Resolves the address to listen on. Returns nullopt if SIGTERM or SIGINT arrives first.
 std::optional<absl::StatusOr<io::IpAddresses>> resolve_own_host(const std::string& host,
                                                                 spdlog::logger& log) {
-  sigset_t stop_signals = handled_signals();
-  sigdelset(&stop_signals, SIGHUP);
   const io::HostLookup lookup(host);
   for (bool first = true;; first = false) {
     if (auto found = lookup.wait_for(std::chrono::milliseconds(500))) return found;
     if (first) log.warn("DNS lookup of host {} is slow; waiting for it", host);
-    const timespec no_wait{};
-    if (sigtimedwait(&stop_signals, nullptr, &no_wait) > 0) return std::nullopt;
+    if (take_stop_signal() != 0) return std::nullopt;
   }
 }
 
@@ -249,17 +255,26 @@ void announce_startup(const Settings& settings, uint16_t redis_port, spdlog::log
   notify_service_manager("READY=1");
 }
 
+const char* stop_reason(int signal) {
+  return signal == SIGTERM ? "SIGTERM" : signal == SIGINT ? "SIGINT" : "terminal closed";
+}
+
 void shut_down(int signal, io::Runtime& runtime, spdlog::logger& log) {
-  log.info("{}: draining requests and shutting down", signal == SIGTERM  ? "SIGTERM"
-                                                      : signal == SIGINT ? "SIGINT"
-                                                                         : "terminal closed");
+  log.info("{}: draining requests and shutting down", stop_reason(signal));
   notify_service_manager("STOPPING=1");
-  const bool is_drained = runtime.drain(kDrainMs, [&] {
-    log.info("waiting for the requests in flight");
+  const auto on_extended = [&] {
+    log.info("waiting for the requests in flight; send SIGTERM or SIGINT again to stop at once");
     notify_service_manager("EXTEND_TIMEOUT_USEC=60000000");
-  });
-  if (!is_drained)
+  };
+  int second_signal = 0;
+  const auto is_interrupted = [&] { return (second_signal = take_stop_signal()) != 0; };
+  if (runtime.drain(kDrainMs, on_extended, is_interrupted)) return;
+  if (second_signal != 0) {
+    log.warn("{} during the shutdown: abandoning the requests in flight",
+             stop_reason(second_signal));
+  } else {
     log.warn("requests or disk writes were still in flight after {} ms without progress", kDrainMs);
+  }
 }
 
 // Starts the node, serves until a stop signal arrives, and returns the exit status.

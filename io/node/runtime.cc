@@ -261,8 +261,10 @@ void Runtime::reload_secrets() {
   impl_->files.log_changes();
 }
 
-bool Runtime::drain(uint64_t timeout_ms, const std::function<void()>& on_extended) {
+bool Runtime::drain(uint64_t timeout_ms, const std::function<void()>& on_extended,
+                    const std::function<bool()>& is_interrupted) {
   using std::chrono::steady_clock;
+  constexpr std::chrono::milliseconds kPollInterval{50};
   impl_->store->watchdog().begin_shutdown();
   // Shared with the shards, because one may finish draining after the timeout.
   struct Progress {
@@ -287,16 +289,17 @@ bool Runtime::drain(uint64_t timeout_ms, const std::function<void()>& on_extende
   };
   for (const auto& shard : impl_->shards) shard->drain({on_progress, on_drained, timeout_ms});
   std::unique_lock<std::mutex> lock(progress->mutex);
-  for (;;) {
-    const steady_clock::time_point since = progress->latest;
-    if (progress->changed.wait_until(lock, since + std::chrono::milliseconds(timeout_ms),
-                                     [&] { return progress->remaining == 0; }))
-      return true;
-    if (progress->latest == since) return false;
+  steady_clock::time_point since = progress->latest;
+  while (
+      !progress->changed.wait_for(lock, kPollInterval, [&] { return progress->remaining == 0; })) {
+    const bool has_expired = steady_clock::now() >= since + std::chrono::milliseconds(timeout_ms);
+    if (has_expired && std::exchange(since, progress->latest) == progress->latest) return false;
     lock.unlock();
-    on_extended();
+    if (is_interrupted()) return false;
+    if (has_expired) on_extended();
     lock.lock();
   }
+  return true;
 }
 
 }  // namespace vordb::io

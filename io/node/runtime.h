@@ -84,7 +84,9 @@ class Runtime {
   // Stops accepting requests and completes those in flight. Returns true once all responses are
   // sent and all commits are done, or false after `timeout_ms` in which no request has made
   // progress. Calls `on_extended` on this thread whenever progress has extended the timeout.
-  bool drain(uint64_t timeout_ms, const std::function<void()>& on_extended);
+  // Also polls `is_interrupted` on this thread, and returns false as soon as that returns true.
+  bool drain(uint64_t timeout_ms, const std::function<void()>& on_extended,
+             const std::function<bool()>& is_interrupted);
 
  private:
   struct Impl;

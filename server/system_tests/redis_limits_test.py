@@ -162,6 +162,15 @@ class ConnectionTest(LimitTest):
         self.nodes[0].process.terminate()
         self.assertEqual(self.nodes[0].process.wait(30), 0)
 
+    def test_a_second_signal_ends_the_drain(self):
+        self.start_slow_transaction()
+        self.nodes[0].process.terminate()
+        log = self.directory / "node1.log"
+        wait_until("the node drains", lambda: "draining requests" in log.read_text())
+        self.nodes[0].process.send_signal(signal.SIGINT)
+        self.assertEqual(self.nodes[0].process.wait(3), 0)
+        self.assertIn("SIGINT during the shutdown", log.read_text())
+
     def test_idle_clients_cannot_keep_the_memory_budget(self):
         client = self.start()
         client.call("SET", "k", b"v" * 100_000)
