@@ -14,6 +14,17 @@ constexpr size_t kRoundReplyBytes = 8 << 20;
 constexpr size_t kSmallReplyBytes = 1 << 10;
 constexpr size_t kSmallResultBytes = 1 << 20;
 
+// Only a client whose node is shutting down can still receive this reply.
+ClientReply cancelled_reply() {
+  ClientReply reply = ClientReply::from_error(
+      {ErrorCode::kNotReady, Outcome::kRejected,
+       "the node is shutting down and has cancelled the remaining reads of the transaction",
+       "repeat it on another node"});
+  reply.operation = Operation::kRedisRead;
+  reply.value = encode_error(error_text(reply.error, reply.operation));
+  return reply;
+}
+
 }  // namespace
 
 std::string encode_error(std::string_view text) {
@@ -91,6 +102,7 @@ Task Job::send_all(size_t count, MakeRequest make, ReplyHandler take) {
     bool writes = false;
     for (size_t i = next; i < std::min(count, next + round_size); ++i)
       writes |= requests.emplace_back(make(i)).operation == Operation::kRedisWrite;
+    if (!failure && is_cancellable && session.is_ending()) failure = cancelled_reply();
     if (!failure && writes && session.must_create_database()) {
       requests_.push_back(session.make_database_request(Operation::kRedisOpen));
       co_await Round(*this);

@@ -52,6 +52,9 @@ class Job {
   Session& session;
   std::string output;
   size_t input_bytes = 0;  // memory that the coroutine holds for its input, such as a transaction
+  // If set, requests fail without being sent once the session is ending. The coroutine continues,
+  // because later commands of the connection depend on its changes to the session, such as SELECT.
+  bool is_cancellable = false;
   ReplyWriter out() { return {&output, session.client.is_resp3}; }
 
   // Runs any command and appends its reply.

@@ -62,8 +62,12 @@ class Session {
   bool has_ready_jobs() const;
   void resume_jobs();
   // Reports that the client can no longer receive replies. Read-only jobs then end early with an
-  // empty reply. All others run to their end, so the host must keep calling resume_jobs().
+  // empty reply, and transactions without writes send no more requests. All others run to their
+  // end, so the host must keep calling resume_jobs().
   void disconnect() { is_disconnected_ = true; }
+  // Reports that the node is shutting down. The remaining reads of transactions without writes
+  // fail.
+  void drain() { is_draining_ = true; }
 
   // The approximate memory usage of the jobs and the queued transaction.
   uint64_t held_bytes() const;
@@ -73,6 +77,8 @@ class Session {
   ClientInfo client;
   std::optional<Transaction> transaction;  // set between MULTI and EXEC
 
+  // Whether disconnect() or drain() has been called.
+  bool is_ending() const { return is_disconnected_ || is_draining_; }
   // Whether the command certainly fits into one request to the coordinator, and needs no coroutine.
   static bool is_single_request(const Command& command, Arguments arguments);
   // The result points into `arguments`.
@@ -102,6 +108,7 @@ class Session {
   void advance(std::list<Job>::iterator job);
 
   bool is_disconnected_ = false;
+  bool is_draining_ = false;
   uint32_t single_requests_ = 0;  // requests in flight that belong to no job
   // The tags of those among them that are writes with a possibly large reply. Unlike the reply to a
   // read, it cannot be dropped for lack of memory, so their number is limited.

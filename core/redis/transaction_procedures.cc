@@ -270,6 +270,9 @@ Task exec(Job& job, Arguments) {
     co_return job.out().error("EXECABORT Transaction discarded because of previous errors.");
   const std::vector<QueuedCommand> queue = decode_queue(transaction);
   job.input_bytes = transaction.commands.size() + queue.size() * sizeof(QueuedCommand);
+  job.is_cancellable = std::none_of(queue.begin(), queue.end(), [](const QueuedCommand& each) {
+    return each.command->has(Command::kWrites);
+  });
   const Plan plan = plan_transaction(job.session, queue);
   if (!plan.error.empty()) co_return job.out().error(plan.error);
   job.out().array(queue.size());

@@ -169,7 +169,11 @@ void RedisConnection::finish() {
   // Only a connection that is already closing after an error lingers.
   if (!close_when_done_) no_more_input_ = true;
   // The commands that have been read still run, unless the login was revoked.
-  if (login_.user() == kNoUser) close_when_done_ = true;
+  if (login_.user() == kNoUser) {
+    close_when_done_ = true;
+  } else {
+    session_.drain();
+  }
   cancel_read();
   shared_->resume_queue.add(*this);
 }

@@ -171,6 +171,25 @@ class ConnectionTest(LimitTest):
         self.assertEqual(self.nodes[0].process.wait(3), 0)
         self.assertIn("SIGINT during the shutdown", log.read_text())
 
+    def start_long_read_only_transaction(self):
+        """Returns a client whose transaction ends with SELECT 1, and would run for minutes."""
+        client = self.start()
+        client.call("MSET", *(word for number in range(20_000) for word in (number, 1)))
+        for commands in [["MULTI"]], *[[["DBSIZE"]] * 1000] * 20, [["SELECT", 1]]:
+            client.pipeline(commands)
+        client.socket.sendall(encode("EXEC") + encode("SET", "next", 1))
+        time.sleep(0.5)
+        return client
+
+    def test_sigterm_cancels_a_transaction_without_writes(self):
+        client = self.start_long_read_only_transaction()
+        client.socket.settimeout(20)
+        self.nodes[0].process.terminate()
+        replies = plain(client.read())
+        self.assertRegex(replies[-2], "^LOADING the node is shutting down")
+        self.assertEqual([len(replies), replies[-1], plain(client.read())], [20_001, b"OK", b"OK"])
+        self.assertEqual(self.nodes[0].process.wait(20), 0)
+
     def test_idle_clients_cannot_keep_the_memory_budget(self):
         client = self.start()
         client.call("SET", "k", b"v" * 100_000)
