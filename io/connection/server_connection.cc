@@ -1,5 +1,7 @@
 #include "io/connection/server_connection.h"
 
+#include <poll.h>
+
 #include <vector>
 
 #include "io/net/asio.h"
@@ -15,6 +17,12 @@ namespace {
 constexpr uint64_t kIdleHoldMs = 1'000;
 constexpr uint64_t kActiveHoldMs = 10'000;
 constexpr uint64_t kEvictionRetryUs = 10'000;
+
+// Whether the connection has been reset. Unlike a read, this consumes neither input nor the error.
+bool has_socket_error(Socket& socket) {
+  pollfd entry{socket.transport().native_handle(), 0, 0};
+  return poll(&entry, 1, 0) == 1 && (entry.revents & POLLERR) != 0;
+}
 
 }  // namespace
 
@@ -212,6 +220,9 @@ void ServerConnection::close() {
 void ServerConnection::check_timeouts(uint64_t now_us) {
   update_pool_entry();  // a partial TLS record does not complete a read
   if (is_closed_) return;
+  // A connection that only waits for its requests would not notice that the client is gone.
+  if (!is_reading_ && !is_writing_ && has_in_flight() && has_socket_error(socket_))
+    is_disconnected_ = true;
   if (!is_writing_ && (has_in_flight() || check_request_timeout(now_us))) return;
   if (has_expired(last_active_us_, shared_->limits.idle_timeout_ms, now_us)) close();
 }

@@ -190,6 +190,14 @@ class ConnectionTest(LimitTest):
         self.assertEqual([len(replies), replies[-1], plain(client.read())], [20_001, b"OK", b"OK"])
         self.assertEqual(self.nodes[0].process.wait(20), 0)
 
+    def test_a_reset_cancels_a_transaction_without_writes(self):
+        vanishing = self.start_long_read_only_transaction()
+        vanishing.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        vanishing.close()
+        client = self.connect(self.port)
+        client.call("SELECT", 1)
+        wait_until("the next write has run", lambda: client.call("EXISTS", "next") == 1, timeout=20)
+
     def test_idle_clients_cannot_keep_the_memory_budget(self):
         client = self.start()
         client.call("SET", "k", b"v" * 100_000)
