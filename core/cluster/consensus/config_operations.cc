@@ -28,6 +28,17 @@ absl::Status already_removed() {
   return absl::AlreadyExistsError("the member has already been removed");
 }
 
+absl::Status check_address_is_free(const std::string& address, const Configuration& current) {
+  for (const Member& m : current.members) {
+    if (m.address != address || m.status == MemberStatus::kRemoved) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("the address ", address, " belongs to the member ", m.node_id,
+                     "; to replace that member, start this node with node_id ", m.node_id,
+                     ", or first run `vordb-cli cluster remove ", m.node_id, "`"));
+  }
+  return absl::OkStatus();
+}
+
 Result admit(const Joiner& joiner, const Configuration& current) {
   if (joiner.ring_size != current.ring_size) {
     return absl::FailedPreconditionError(
@@ -56,6 +67,10 @@ Result admit(const Joiner& joiner, const Configuration& current) {
   const Member* previous = member_by_id(current, joiner.node_id);
   if (previous && previous->node != joiner.replaced_node)
     return absl::UnavailableError("another disk with this node name was admitted concurrently");
+  // An existing member may move to the address of another one that has yet to report its own move.
+  if (!previous) {
+    if (absl::Status free = check_address_is_free(joiner.address, current); !free.ok()) return free;
+  }
   Configuration next = successor(current);
   // The node has a new disk, so its previous disk is considered lost.
   if (previous) remove_member(next, previous->node);

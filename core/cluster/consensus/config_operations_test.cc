@@ -124,6 +124,30 @@ TEST_CASE("operations: a different ring size is rejected, and the error names bo
   CHECK(status.message() == "the cluster's ring_size is 16, not 8");
 }
 
+TEST_CASE("operations: a node with a new name cannot join at the address of a member") {
+  const Configuration three = cluster_of(3);
+  ConfigOperation other = admission("other", 7);
+  other.joiner.address = "h:n3";
+  const absl::Status status = apply(other, three).status();
+  CHECK(absl::IsFailedPrecondition(status));
+  CHECK(status.message() ==
+        "the address h:n3 belongs to the member n3; to replace that member, start this node with "
+        "node_id n3, or first run `vordb-cli cluster remove n3`");
+
+  // The address is free once its member has been removed or has moved.
+  must_apply(other, must_apply(make_operation(ConfigOperation::Kind::kRemove, 3), three));
+  ConfigOperation move = make_operation(ConfigOperation::Kind::kSetLocation, 3);
+  move.address = "elsewhere:1";
+  must_apply(other, must_apply(move, three));
+
+  // A member with a new disk may keep its address, or swap it with another member.
+  for (const NodeNumber node : {2, 3}) {
+    other.joiner.node_id = three.member(node)->node_id;
+    other.joiner.replaced_node = node;
+    must_apply(other, three);
+  }
+}
+
 TEST_CASE("operations: a node with a new disk is a new member that replaces the lost one") {
   const Configuration three = cluster_of(3);
   ConfigOperation again = admission("n2", 99);
