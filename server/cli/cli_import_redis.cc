@@ -102,7 +102,13 @@ class RedisImporter {
     if (arguments_.replace) require_importable_key();
     target_.confirm_replacement({{bucket, {}}}, {},
                                 fmt::format("Redis has {} keys.", source_keys_));
-    source_.check();  // the prompt may have taken long
+    // The source may have changed during the prompt.
+    source_.check();
+    if (arguments_.replace) {
+      source_keys_ = uint64_t(source_.call({"DBSIZE"})->integer);
+      check_source_for_replacement();
+      require_importable_key();
+    }
     try {
       const uint64_t bucket_id = target_.prepare_bucket(bucket);
       copy_pages();
@@ -125,7 +131,10 @@ class RedisImporter {
       progress_.warn(
           "the source lacks CLIENT NO-TOUCH (Redis 7.2), so the import counts as a use of every "
           "key and changes which keys it evicts first; import from a replica to avoid this");
-    if (!arguments_.replace) return;
+    if (arguments_.replace) check_source_for_replacement();
+  }
+
+  void check_source_for_replacement() {
     // --replace would delete the source.
     if (source_.is_vordb())
       fail_usage("--replace cannot be used with a VorDB node as the source",
@@ -153,6 +162,7 @@ class RedisImporter {
   // without its writes until one key has passed.
   void require_importable_key() {
     is_dry_run_ = true;
+    dry_run_problem_.clear();
     copy_pages();
     is_dry_run_ = false;
     if (std::exchange(imported_keys_, 0) > 0) return;

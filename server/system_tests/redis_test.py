@@ -1,10 +1,12 @@
 """Tests the Redis port of real nodes: Debian's clients, security, faults, dump, load and import."""
 
 import os
+import pty
 import re
 import select
 import socket
 import ssl
+import subprocess
 import sys
 import threading
 import time
@@ -13,7 +15,7 @@ from pathlib import Path
 
 import redis
 
-from harness import BIN_DIR, free_port, run, wait_until
+from harness import BIN_DIR, ENVIRONMENT, end_process, free_port, run, wait_until
 from redis_harness import Client, RedisTest, contents
 
 DJANGO_PROGRAM = """
@@ -393,6 +395,27 @@ class TransferTest(RedisTest):
         self.assertEqual(client.call("KEYS", "*"), [b"old"])
         import_as("reader")
         self.assertEqual(client.call("KEYS", "*"), [b"new"])
+
+    def test_import_checks_the_source_again_after_the_prompt(self):
+        port = self.start_redis()
+        (node,) = self.start_cluster(1)
+        source, client = self.connect(port), self.connect(node.redis_port)
+        client.call("SET", "old", 1)
+        command = [str(word) for word in node.cli_command("import-redis", f"redis://127.0.0.1:{port}", "--replace")]
+        for change in ["FLUSHALL"], ["DEL", "new"]:
+            source.pipeline([["SET", "new", 1], ["RPUSH", "list", 1]])
+            keyboard, terminal = pty.openpty()
+            self.addCleanup(os.close, keyboard)
+            process = subprocess.Popen(command, stdin=terminal, stdout=terminal, stderr=terminal, env=ENVIRONMENT)
+            self.addCleanup(end_process, process)
+            os.close(terminal)
+            output = b""
+            while b"permanently delete" not in output:
+                output += os.read(keyboard, 4096)
+            source.call(*change)
+            os.write(keyboard, b"yes\n")
+            self.assertEqual(process.wait(60), 3)
+            self.assertEqual(client.call("KEYS", "*"), [b"old"])
 
     def test_import_copies_supported_keys_and_reports_the_others(self):
         port = self.start_redis("--requirepass", "p@ss")
