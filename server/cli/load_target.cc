@@ -34,7 +34,6 @@ const pb::DumpUser* find_user(const std::vector<pb::DumpUser>& users, const std:
 }
 
 pb::Request delete_request(const pb::BucketConfig& bucket, const std::string& key) {
-  if (is_redis(bucket)) return redis_request(bucket.name(), key, {"DEL", ""});
   pb::Request request;
   request.mutable_delete_()->set_bucket(bucket.name());
   request.mutable_delete_()->set_key(key);
@@ -89,7 +88,7 @@ LoadTarget::LoadTarget(Cli& cli, BulkClient& client, TransferProgress& progress,
     existing_[bucket.name()] = bucket;
 }
 
-// A default bucket cannot be deleted, and one whose settings the dump lacks cannot be recreated.
+// A default bucket cannot be deleted, and one whose settings the dump lacks keeps its own.
 const pb::BucketConfig* LoadTarget::retained_bucket(const pb::BucketConfig& bucket) const {
   const auto at = existing_.find(bucket.name());
   if (at == existing_.end()) return nullptr;
@@ -128,10 +127,11 @@ bool LoadTarget::has_permission(Permission permission, const std::string& bucket
 }
 
 void LoadTarget::check_permissions(const pb::BucketConfig& bucket) const {
+  const bool creates_bucket = !retained_bucket(bucket) || (options_.replace && is_redis(bucket));
   for (const Permission permission :
        {Permission::kRead, Permission::kWrite, Permission::kBuckets}) {
     if (has_permission(permission, bucket.name()) ||
-        (permission == Permission::kBuckets && retained_bucket(bucket)))
+        (permission == Permission::kBuckets && !creates_bucket))
       continue;
     const ClientError error = forbidden_error(permission, bucket.name());
     throw CommandError(kCliRejected, "FORBIDDEN",
@@ -341,6 +341,9 @@ uint64_t LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
     deletions_.push_back("the bucket " + bucket.name());
   if (!retained) {
     recreate_bucket(bucket);
+  } else if (options_.replace && is_redis(bucket)) {
+    // Deleting the keys one by one would miss those that only an unavailable member has.
+    recreate_bucket(pb::BucketConfig(*retained));
   } else if (options_.replace) {
     const uint64_t unknown_before = client_.unknown_outcomes();
     delete_keys(bucket);

@@ -65,7 +65,7 @@ class LoadTarget {
   void report_deletions(CommandError& error);
 
  private:
-  // Returns the existing bucket's settings, or null if the bucket is missing or will be recreated.
+  // Returns the existing bucket's settings, or null if it is missing or gets those of `bucket`.
   const pb::BucketConfig* retained_bucket(const pb::BucketConfig& bucket) const;
   const pb::BucketConfig& effective_config(const pb::BucketConfig& bucket) const;
   bool has_permission(Permission permission, const std::string& bucket) const;

@@ -417,6 +417,32 @@ class TransferTest(RedisTest):
             self.assertEqual(process.wait(60), 3)
             self.assertEqual(client.call("KEYS", "*"), [b"old"])
 
+    def test_import_replaces_the_keys_that_only_a_stopped_member_has(self):
+        port = self.start_redis()
+        self.connect(port).call("SADD", "s", "new")
+        *others, last = nodes = self.start_cluster(3)
+        client = self.connect(last.redis_port)
+        self.assertEqual(client.call("DEL", "creates-the-database"), 0)
+        last.cli("check", "--wait")
+        for node in others:
+            node.kill()
+        wait_until("a write succeeds", lambda: client.call("SET", "old", 1) == b"OK")
+        self.assertEqual(client.call("SADD", "s", "old"), 1)
+        last.kill()
+        for node in others:
+            node.start()
+        for node in others:
+            node.wait_until_ready()
+        settings = others[0].cli("bucket", "list")
+        others[0].cli("import-redis", f"redis://127.0.0.1:{port}", "--replace", "--yes")
+        last.start()
+        last.wait_until_ready()
+        last.cli("check", "--wait")
+        self.assertEqual(last.cli("bucket", "list"), settings)
+        for client in [self.connect(node.redis_port) for node in nodes]:
+            wait_until("only the imported key exists", lambda: contents(client) == {b"s": (b"set", {b"new"}, -1)},
+                       timeout=20)
+
     def test_import_copies_supported_keys_and_reports_the_others(self):
         port = self.start_redis("--requirepass", "p@ss")
         source = self.connect(port)
