@@ -368,7 +368,8 @@ constexpr Command kCommands[] = {
      nullptr,
      procedure::exec,
      "",
-     "Runs the queued commands. If all use one key, they are atomic or fail without effect."},
+     "Runs the queued commands. If all use one key, they are atomic or fail without effect. "
+     "Commands on the whole database, such as `DBSIZE` and `KEYS`, count as several keys."},
     {"discard",
      1,
      Command::kNotQueued,
