@@ -73,6 +73,13 @@ class ClientTest(RedisTest):
 
 
 class CommandTest(RedisTest):
+    def test_memory_usage_validates_the_sample_count(self):
+        (node,) = self.start_cluster(1)
+        client = self.connect(node.redis_port)
+        client.call("SET", "k", "v")
+        self.assertGreater(client.call("MEMORY", "USAGE", "k", "SAMPLES", 0), 0)
+        self.assertIn("syntax error", str(client.call("MEMORY", "USAGE", "k", "SAMPLES", -1)))
+
     def test_collections_that_exceed_one_request(self):
         (node,) = self.start_cluster(1)
         client = self.connect(node.redis_port)

@@ -101,7 +101,11 @@ void memory_usage(KeyCall& call) {
   constexpr uint64_t kRecordBytes = 64;
   if (call.args.size() != 3 && (call.args.size() != 5 || !matches_keyword(call.args[3], "samples")))
     return call.out.error(kSyntaxError);
-  if (call.args.size() == 5 && !call.integer(4)) return;
+  if (call.args.size() == 5) {
+    const std::optional<int64_t> samples = call.integer(4);  // writes the error reply if it fails
+    if (!samples) return;
+    if (*samples < 0) return call.out.error(kSyntaxError);
+  }
   if (!call.key.exists()) return call.out.null();
   const std::optional<Value> value = call.key.string();
   call.out.integer(int64_t((kRecordBytes + call.args[2].size()) * (call.key.size() + 1) +
