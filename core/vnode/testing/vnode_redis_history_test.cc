@@ -33,7 +33,10 @@ class RedisHistory {
  public:
   // Steps of 1 to 3 entries make even this small key take several steps to delete.
   explicit RedisHistory(uint64_t seed)
-      : random_(seed), owners_(/*step_entries=*/1 + seed % 3), expires_(seed % 2 == 1) {}
+      : random_(seed),
+        owners_(/*step_entries=*/1 + seed % 3),
+        expires_(seed % 2 == 1),
+        may_lose_disks_(seed % 4 != 0) {}
 
   void run() {
     for (int step = 0; step < 120; ++step) {
@@ -103,6 +106,7 @@ class RedisHistory {
 
   // A disk is lost only while every owner has a full copy.
   void lose_disk(NodeNumber node) {
+    if (!may_lose_disks_) return;
     for (const uint32_t other : kNodes) {
       if (!harness().vnode(other).state().durable.status.is_complete) return;
     }
@@ -192,7 +196,7 @@ class RedisHistory {
   void check_node(NodeNumber node) {
     const KeyState state = harness().redis_entries(node, owners_.bucket);
     REQUIRE(describe_summary_mismatch(state) == "");
-    // An owner serves reads only once it has a full copy.
+    // An owner that has lost its disk shows nothing until it can serve reads again.
     if (!harness().vnode(node).can_serve_reads()) return;
     for (const Effect& effect : visible(node)) {
       INFO("n", node, " shows the write ", effect.second.replica.node, "#", effect.second.counter);
@@ -214,7 +218,7 @@ class RedisHistory {
   }
 
   // Without expiry and lost disks, an effect may vanish only through a command that had seen it, or
-  // through a concurrent SET or write of another type.
+  // through a concurrent or later SET or write of another type.
   void check_nothing_is_lost() {
     if (expires_ || has_lost_disk_) return;
     const std::set<Effect> shown = visible(1);
@@ -236,7 +240,8 @@ class RedisHistory {
 
   std::mt19937_64 random_;
   RedisOwners owners_;
-  const bool expires_;  // whether the history uses TTLs that are short enough to pass
+  const bool expires_;         // whether the history uses TTLs that are short enough to pass
+  const bool may_lose_disks_;  // false for some histories, so that they can check for lost data
   bool has_lost_disk_ = false;
   unsigned next_bit_ = 0;
   std::map<unsigned, crdt::Dot> increments_;  // by the bit of their amount
