@@ -1,6 +1,6 @@
 // The base class of the types whose keys consist of any number of entries, such as sets and
 // counters. It implements deletion and expiry. In a bucket with a TTL, a key has an additional
-// entry with its expiration time (the "meta" entry), which every update extends. A purge is the
+// entry with its expiration time (the "meta" entry), which effective updates extend. A purge is the
 // mutation that removes the entries of an expired key. To attach an entry is to replicate it with a
 // mutation that does not change it.
 // Labels such as D12 refer to rules in docs/internals/replication.md.

@@ -83,7 +83,7 @@ TEST_CASE(
     }
     return false;
   };
-  CHECK_FALSE(sent_again());
+  CHECK_FALSE(sent_again());  // a resend would turn the owner's rejection into an unknown outcome
   harness.deliver(harness.rejection(mutation, 2, ErrorCode::kUnavailable));
   harness.advance_ms(5000);
   CHECK(harness.has_failed(client, Outcome::kRejected));
@@ -164,11 +164,12 @@ TEST_CASE("admission: timeouts at responsive replicas lower the limit, and reads
 
 TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") {
   Harness harness(512);
-  harness.knobs = kDefaultKnobs;
+  harness.knobs = kDefaultKnobs;  // enables the slow start of reads, which the harness disables
   constexpr uint64_t kBytes = 20 << 20;
   for (int i = 0; i < 3; ++i) harness.submit(Operation::kGet, "lww 2,2");
   // Before the first response, a read is assumed to need a third of the budget, so only two fit.
   REQUIRE(harness.count<KeyRead>(1) == 2);
+  // A reply with only a size makes the coordinator reserve that size and read again.
   for (int i = 0; i < 2; ++i) {
     KeyReadReply size_only = harness.read_reply(harness.take<KeyRead>(2), 2);
     size_only.required_bytes = kBytes;
@@ -192,7 +193,7 @@ TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") 
 
 TEST_CASE("byte budget: large pages of a set need a reservation, unlike its small pages") {
   Harness harness(512);
-  harness.knobs = kDefaultKnobs;
+  harness.knobs = kDefaultKnobs;  // enables the slow start of reads, which the harness disables
   harness.options().max_bytes_in_flight = 1 << 20;
   const auto read_page = [&](uint32_t limit) {
     ClientRequest request = harness.request(Operation::kSetMembers, "orswot 1,1");
@@ -225,6 +226,7 @@ TEST_CASE("byte budget: a large write that waits for a failed replica does not b
   CHECK(harness.count<KeyMutation>() == 1);
 }
 
+// A write holds its bytes until all replicas have acknowledged it.
 TEST_CASE("byte budget: large W=1 writes follow the replicas, and leave their slots to others") {
   Harness harness(2);
   harness.options().max_bytes_in_flight = 4;  // less than one value
@@ -297,9 +299,9 @@ TEST_CASE("concurrency limit: it follows the capacity, not the distance to the r
       const size_t in_flight = limit.value(kMax);
       for (int i = 0; i < 4; ++i) {
         limit.record_latency(std::max(round_trip_us, in_flight * service_us),
-                             in_flight <= ConcurrencyLimit::kMin, now_us);
+                             /*is_uncontended=*/in_flight <= ConcurrencyLimit::kMin, now_us);
       }
-      limit.adjust(kMax, 2 * kMax, 1'000'000, now_us);
+      limit.adjust(kMax, /*demand=*/2 * kMax, /*max_target_us=*/1'000'000, now_us);
     }
     return limit.value(kMax);
   };

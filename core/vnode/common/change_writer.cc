@@ -130,8 +130,8 @@ void ChangeWriter::index_unstripped(const std::string& name, const Entry* old_en
       (old_entry && !old_entry->context.empty()) || vnode.unstripped_entries.contains(name);
   if (!was_indexed && new_entry.context.empty()) return;
   // If the index in memory is full, an entry is *spilled*: listed only on disk. The scan for
-  // spilled entries starts when the durable base covers their contexts. That implies that their
-  // rows are durable only if the base does not cover them yet.
+  // spilled entries starts when the durable base covers their contexts. If the base already
+  // covers this context, the scan could start before the row is durable, so it is not spilled.
   const bool may_spill = !vnode.clock.base().covers(new_entry.context);
   vnode.unstripped_entries.update(
       name, new_entry.context,

@@ -23,7 +23,7 @@ class ChangeWriter : Component {
   }
   // Commits a local mutation, which is the only way to issue a dot. Adds the dot of `stamp` to the
   // vnode clock, and the changed entries, the request's `result` and the log record to the batch.
-  // The caller must pass the returned record to replicate().
+  // A sole owner writes no log record. Any other must pass the returned record to replicate().
   [[nodiscard]] LoggedDot commit(const KeyTask& task, const types::DataType& type,
                                  const types::Edit& edit, const types::Stamp& stamp,
                                  std::optional<KeyedResult> result = std::nullopt);
@@ -45,6 +45,7 @@ class ChangeWriter : Component {
   // Writes the log record of a local or remote dot.
   void write_log(const KeyTask& task, const LoggedDot& logged_dot);
   // Whether an uncommitted write batch has a log record for the task's key with `flag` set.
+  // Always false unless the bucket has expiry entries or is a Redis database.
   bool has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const;
 
  private:

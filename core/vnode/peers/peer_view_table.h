@@ -38,15 +38,17 @@ class PeerViewTable {
   // replica has already announced a higher timestamp.
   bool update(const PeerView& view);
   // Raises the timestamps and epoch of the stored announcement of `node`, which must exist.
+  // `stable` is the time up to which that owner has merged all mutations.
   void update_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch);
+  // Forgets all other nodes.
   void retain_peers(const std::vector<NodeNumber>& nodes);
 
   // Returns the node's announcement if it is current, otherwise null.
   const PeerView* find_current(NodeNumber node, const PeerContext& context) const;
   // Whether every other current or future owner (Roles::receivers) has announced the dot.
   bool all_have_dot(const crdt::Dot& dot, const PeerContext& context) const;
-  // Returns `base` with each replica's counter lowered to the point up to which all `nodes` have
-  // announced every dot (D15).
+  // Lowers each counter of `base`, the gap-free prefix of a clock, to the point up to which all
+  // `nodes` have announced every dot (D15). The result is empty if one has no current announcement.
   crdt::VersionVector acknowledged_base(const crdt::VersionVector& base,
                                         std::span<const NodeNumber> nodes,
                                         const PeerContext& context) const;

@@ -66,9 +66,9 @@ class Reader : Component {
   // Returns whether a read of a whole key needs no disk read of its own.
   bool try_serve_from_memory(KeyRead& read, Input& input);
 
-  // The load_ functions return nullopt if they have parked the task. The first is for keys with a
-  // header and members, and the second for all others.
   void begin_load(ReadTask& task);
+  // load_selection() is for keys with a header and members, and load_entries() for all others. Both
+  // return nullopt if they have parked the task.
   std::optional<Loaded> load_selection(ReadTask& task, ReadResult* read_result);
   std::optional<Loaded> load_entries(ReadTask& task, ReadResult* read_result);
   ReadRequest next_read(const ReadTask& task) const;

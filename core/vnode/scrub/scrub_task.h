@@ -30,7 +30,8 @@ struct RangeDigest {
 };
 
 // Hashes one range of entries and the vnode clock, both read from the same disk snapshot. The
-// initiator sends its hashes to `peer`, which hashes the same range and compares.
+// initiator sends its hashes to `peer`, which hashes the same range and compares. Entries may
+// legitimately differ while the clocks do, so a range is compared only if the clock hashes match.
 struct ScrubTask {
   static constexpr TaskKind kKind = TaskKind::kScrub;
   static bool is_background() { return true; }
@@ -41,12 +42,14 @@ struct ScrubTask {
   uint64_t epoch = 0;         // configuration epoch, which determines the buckets
   SnapshotId disk_snapshot = 0;
   std::string range_end;   // empty: the end of the table
-  std::string cursor;      // start of the next read
+  std::string cursor;      // start of the next read; initially that of the range
   bool is_done = false;    // the whole range has been hashed
   Hlc hlc;                 // entries that may be garbage-collected by this time are excluded
   bool has_clock = false;  // `clock_hash` and `base` have been read
   Digest128 clock_hash{0, 0};
-  crdt::VersionVector base;  // the gap-free prefix of the vnode clock
+  // The gap-free prefix of the vnode clock. It is removed from the causal contexts of the entries
+  // before hashing, because each owner strips them at a different time.
+  crdt::VersionVector base;
   RangeDigest digest;
   Digest128 peer_clock_hash{0, 0};  // set only if `is_responder`
   RangeDigest peer_digest;

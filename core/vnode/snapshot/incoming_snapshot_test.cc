@@ -66,11 +66,11 @@ pb::SnapshotPull build_pull(IncomingSnapshot& snapshot, uint64_t now_us) {
   return pull;
 }
 
-// A merge of one key, from a snapshot session or, if `fetch` is 0, from anti-entropy (gossip).
-KeyTask merge_of(const std::string& key, uint64_t fetch) {
+// A merge of one key, from a snapshot session or, if `session_id` is 0, from anti-entropy (gossip).
+KeyTask merge_of(const std::string& key, uint64_t session_id) {
   KeyTask task = KeyTask::of(kBucket, key);
   MergeTask merge;
-  merge.snapshot_session_id = fetch;
+  merge.snapshot_session_id = session_id;
   merge.entries.push_back({"e", nullptr});
   task.action = std::move(merge);
   return task;
@@ -118,6 +118,7 @@ TEST_CASE("incoming snapshot: parts of another session are ignored or abort the 
 
   CHECK_FALSE(snapshot.should_abort(part(1), kSender));
   CHECK_MESSAGE(snapshot.should_abort(part(1), {1, 1, 2}), "the sender has restarted");
+  // The sender rejects a request with a part of session 0.
   for (const uint64_t session : {kSession + 1, uint64_t{0}}) {
     other = part(1);
     other.set_session(session);
@@ -141,6 +142,8 @@ TEST_CASE("incoming snapshot: a failed merge aborts it only if the data was from
   CHECK(snapshot.should_abort(part(1), kSender));
 }
 
+// During a transfer, the merged entries are assumed to have seen the snapshot's base, so that they
+// need not store it in their causal contexts.
 TEST_CASE("incoming snapshot: only merged entries have implicitly seen the snapshot's base") {
   IncomingSnapshot snapshot = with_first_part();
   const KeyTask task = merge_of("k", kReceiverSession);
@@ -183,6 +186,7 @@ TEST_CASE("incoming snapshot: the tail has the dots of its clock that are missin
   CHECK_MESSAGE(!snapshot.buffer_log(last, /*epoch=*/kBucket - 1, local_clock).ok(),
                 "the bucket is from a later epoch");
   snapshot.end_part(/*last=*/true, /*due_us=*/0);
+  // After the last part, the receiver looks for local entries that the snapshot lacks.
   CHECK(snapshot.begin_comparison());
   CHECK_FALSE(snapshot.begin_comparison());
   snapshot.add_local_only_entry("name", nullptr);

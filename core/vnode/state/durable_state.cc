@@ -10,6 +10,8 @@
 
 namespace vordb::vnode {
 
+// `sealed` holds the dots of each sealed ID that really arrived, and `sealed_below` the ID of each
+// node below which all IDs are sealed. `fenced` is stored for activated, and `synced` for readable.
 void encode_status(const ReplicaStatus& from, pb::VnodeState* to) {
   for (const auto& [node, latest] : from.fence.rows()) to_pb(latest, to->add_fence());
   for (const auto& [id, known] : from.seals.pre_seal_clocks()) to_pb(known, to->add_sealed());
@@ -58,6 +60,7 @@ void DurableState::advance(const CommitGroup& group) {
   if (!read_state_.exposed_dots.empty()) read_state_.exposed_dots.remove_covered(clock.base());
 }
 
+// No response has shown a void, and an owner that has not sealed it yet could never obtain it.
 crdt::VnodeClock DurableState::exposed_dots() const {
   crdt::VnodeClock dots = clock_without_voids();
   dots.join(crdt::VnodeClock(read_state_.exposed_dots));

@@ -60,7 +60,8 @@ struct DurableState {
   bool has_batch = false;  // a batch has become durable since the vnode started
   crdt::VnodeClock clock;
   ReplicaStatus status;
-  // Per replica, the highest counter in any entry's stored causal context.
+  // Per replica, the highest counter in any entry's stored causal context: the dots that the entry
+  // has seen beyond the clock's gap-free prefix. They are stripped once the prefix covers them.
   crdt::VersionVector unstripped_contexts;
   Hlc hlc;  // upper bound on the timestamps of durable mutations
 
@@ -84,7 +85,7 @@ struct DurableState {
   const std::shared_ptr<const ReadToken>& token(PlacementId placement);
 
  private:
-  // Used only by reads, and excluded from the simulator's state hashes.
+  // Bookkeeping for reads, which is excluded from the simulator's state hashes.
   struct ReadState {
     uint64_t durable_commit_count = 0;
     std::shared_ptr<const ReadToken> token;  // built lazily

@@ -56,7 +56,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
                               {.is_first_step = !mutate.resume_after_subkey,
                                .is_sole_owner = vnode.is_sole_owner(),
                                .has_applied = has_applied})) {
-    KeyLoader::discard(task);
+    KeyLoader::discard(task);  // the load may be incomplete, so the next task must not reuse it
     return reject(mutate, *std::move(error));
   }
   const Hlc hlc = vnode.time.tick(turn.env.clock.now());
@@ -91,7 +91,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
                                  .is_sole_owner = vnode.is_sole_owner(),
                                  .seed = task.load.seed});
   if (edit.error) {
-    KeyLoader::discard(task);
+    KeyLoader::discard(task);  // the next task must not reuse entries with uncommitted changes
     return reject(mutate, *std::move(edit.error));
   }
   if (edit.highest_hlc != Hlc{}) vnode.time.observe(edit.highest_hlc, turn.env.clock.now());
@@ -170,6 +170,7 @@ bool Writer::try_admit(KeyTask& task) {
 }
 
 std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation) const {
+  // Epoch 0 means that the vnode has no configuration yet.
   if (vnode.roles.epoch == 0 || !vnode.roles.is_owner || vnode.is_erased()) return not_owner();
   if (vnode.is_corrupt()) return corrupt_partition();
   if (!vnode.status.is_activated) return not_synced();
@@ -186,6 +187,7 @@ std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation) 
                     "free up disk space; reads and bucket deletions still work");
   }
   const CausalToken* seen = mutation.causal_context.get();
+  // A causal token constrains only the placement that issued it.
   // DataType::check() handles the context of a Redis command, because it needs the loaded key.
   if (seen && seen->placement == vnode.id && !is_redis(mutation.operation) &&
       !vnode.has_applied(seen->past)) {
@@ -228,7 +230,7 @@ void Writer::plan(KeyTask& task, const Bucket* bucket) {
                                                .allows_blind_writes = vnode.allows_blind_writes(),
                                                .random = turn.env.random}));
   if (!mutation.request_token.empty()) task.load.request_token = mutation.request_token;
-  // Searches the replication log for purges of the key, for follows_purge().
+  // Searches the replication log for purges of the key, and sets `has_log_record` if it finds one.
   if (bucket->has_expiry_entries() && vnode.log.has_purges() && !vnode.is_sole_owner()) {
     task.load.probes.push_back(vnode.log.purge_range(task.bucket, task.key));
     task.load.is_log_checked = true;
@@ -270,6 +272,8 @@ bool Writer::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
       expired_meta &&
       !vnode.has_all_renewals(bucket, Hlc::from_ms(crdt::meta_expiry_ms(*expired_meta)),
                               turn.configuration);
+  // Until the coordinator has read all owners, any sign of missing writes requires that read. After
+  // it, only the node context, the writes that the client's node has shown, can require another.
   if (!m.has_read_first && (may_be_renewed || is_stale_ || !vnode.status.can_serve_reads))
     return true;
   const bool is_removal = types::is_removal(m.operation) && !m.causal_context;
