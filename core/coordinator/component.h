@@ -33,7 +33,7 @@ struct SharedState {
 
 struct Component {
   SharedState& shared;
-  Turn& turn;
+  Turn& turn;  // this turn's environment, configuration and options
 
   // ---- for a request that has no operation ID yet
   // Returns the initial state of the request, whose timeout begins now.

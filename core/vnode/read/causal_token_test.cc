@@ -58,7 +58,7 @@ TEST_CASE("a token from a read that overtook a commit's completion can remove wh
   }
 }
 
-// The addition to node 1 is lost. The element arrives with a removal that did not cover it.
+// The addition's delta is lost. The element arrives with a removal that did not cover it.
 TEST_CASE("a client can delete an element that it read before the addition's own delta arrived") {
   VnodeHarness harness(3);
   harness.quiesce();

@@ -57,7 +57,7 @@ class DotLog {
   void recover(size_t purge_count) { purge_count_ = purge_count; }
 
   // Writes a dot's record and index rows to the column family `family`. `group` must be the batch
-  // that marks the dot as merged. It counts the dots that still lack a record.
+  // that marks the dot as merged. Decrements `group.unlogged_dots`.
   void write(BucketId bucket, std::string_view key, const LoggedDot& logged_dot, Family family,
              CommitGroup& group);
   // Like write(), for a void dot: one without effect because its bucket was dropped.

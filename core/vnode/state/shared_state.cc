@@ -18,7 +18,8 @@ SharedState::SharedState(PlacementId placement, const VnodeInit& init,
       tasks(init.first_op) {
   update_roles(configuration);
   // There is no fence to learn (D8) if the placement still has its initial owners, so that nothing
-  // was written before, or if no other node can have data.
+  // was written before, or if no other node can have data. Both values below are epochs: that of
+  // the last change of the owners, and that of the first bucket with this replication factor.
   const bool is_initial_owner =
       roles.is_owner && id.n > 0 && id.n <= kMaxReplication &&
       roles.partition_version <= configuration.replication_since[id.n - 1];
@@ -43,6 +44,7 @@ PeerView SharedState::own_view(const Configuration& configuration) const {
   view.clock = durable.clock_without_voids();
   view.stable_time = stable_time.local;
   view.fence = durable.status.fence;
+  // With these two, all owners seal a retired replica ID up to the same counter (D9).
   view.retired_contexts = retired_contexts(durable, configuration);
   view.sealed_counters = sealed_counters(durable);
   view.epoch = roles.epoch;
@@ -80,13 +82,15 @@ void SharedState::update_roles(const Configuration& configuration) {
   roles = compute_roles(configuration, id, self.node);
   peers.retain_peers(roles.peers);
   lifecycle.set_current_move(roles.move_epoch);
+  // No other owner can have results of idempotent requests that this one would have to wait for.
   if (is_sole_owner()) status.results_since_epoch = roles.idempotency_owner_since;
 }
 
 // The owner that removes an expired key must have every acknowledged renewal of its TTL, or it
 // would remove data that the renewal kept alive. W owners have such a renewal, so once all but W-1
 // owners have announced a time after the expiry, one of their announcements includes it. A renewal
-// that is acknowledged later arrived after the key had expired.
+// that is acknowledged later arrived after the key had expired. W is the bucket's, so a renewal
+// that a client sent with a lower `w` is protected only once W owners have it.
 bool SharedState::has_all_renewals(const Bucket& bucket, Hlc expiry,
                                    const Configuration& configuration) const {
   const size_t owners = roles.owners.size();

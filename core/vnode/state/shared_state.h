@@ -78,7 +78,9 @@ struct SharedState {
   bool is_erased() const { return lifecycle.is_dropping() || lifecycle.is_dropped(); }
   bool is_corrupt() const { return lifecycle.is_corrupt(); }
   // Whether this owner deduplicates retries and has every stored request result, so that an unknown
-  // idempotency key must belong to a new request (D17).
+  // idempotency key must belong to a new request (D17). `idempotency_owner_since` is the epoch in
+  // which it took over, and `results_since_epoch` is set to it once the earlier results have
+  // arrived.
   bool has_all_results() const {
     return roles.is_idempotency_owner &&
            status.results_since_epoch == roles.idempotency_owner_since;
@@ -89,7 +91,8 @@ struct SharedState {
   bool has_pending_results() const;
   // Whether no other node has or will receive data of this partition.
   bool is_sole_owner() const { return roles.peers.empty() && roles.is_owner; }
-  // Whether every mutation in `past` is durable or in an uncommitted write batch.
+  // Whether every mutation in `past` is durable or in an uncommitted write batch. Unlike `clock`,
+  // the durable token also covers sealed replica IDs as a whole, as the tokens of clients do.
   bool has_applied(const crdt::CausalPast& past) {
     const crdt::CausalPast& durable_past = durable.token(id)->decoded.past;
     if (durable_past.covers(past)) return true;
