@@ -103,6 +103,8 @@ LoadProgress KeyLoader::load_selection(KeyTask& task, ReadResult* read_result) {
   const RedisLoader::Target target{task.bucket, task.hash, task.key, *task.load.redis,
                                    task.load.state};
   while (read_result || loader.needs_read(target)) {
+    // Takes `read_result` and clears it, or else issues the read. If that has to wait for the
+    // disk, the task is parked and resumes here with the result.
     const std::optional<ReadResult> result =
         next_result(vnode.tasks, task, read_result, [&] { return loader.next_read(target); });
     if (!result) return LoadProgress::kWaiting;

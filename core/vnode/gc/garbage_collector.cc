@@ -107,6 +107,7 @@ void GarbageCollector::scan(ScanTask::Kind kind, uint64_t records) {
       turn.env.buggify(VnodeFaultPoint::kSingleRecordSweepPage) ? 1 : uint32_t(records);
   request.limit_bytes = types::kMaxDotBytes;
   ReadResult* no_result = nullptr;
+  // If the read has to wait for the disk, the task is parked, and resume() continues it.
   const std::optional<ReadResult> result =
       next_result(state_.scans_, task, no_result, [&] { return std::move(request); });
   if (!result) return state_.cursors_.mark_waiting(kind);

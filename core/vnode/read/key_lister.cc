@@ -61,6 +61,8 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
       if (turn.env.buggify(VnodeFaultPoint::kSingleRecordListPage)) page.limit_records = 1;
       return page;
     };
+    // Takes `read_result` and clears it, or else issues the read. If that has to wait for the
+    // disk, the task is parked and resumes here with the result.
     const std::optional<ReadResult> result =
         next_result(state_.listings_, task, read_result, request);
     if (!result) return;

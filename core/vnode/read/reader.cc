@@ -172,6 +172,8 @@ std::optional<Reader::Loaded> Reader::load_selection(ReadTask& task, ReadResult*
                                    task.state,
                                    /*is_read=*/true, task.commit_count_at_start};
   while (read_result || loader.needs_read(target)) {
+    // Takes `read_result` and clears it, or else issues the read. If that has to wait for the
+    // disk, the task is parked and resumes here with the result.
     const std::optional<ReadResult> result =
         next_result(state_.reads_, task, read_result, [&] { return loader.next_read(target); });
     if (!result) return std::nullopt;

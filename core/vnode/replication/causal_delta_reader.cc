@@ -53,6 +53,8 @@ std::optional<absl::Status> CausalDeltaReader::read(CollectTask& task, ReadResul
       request = task.causal_delta.next_read(column_family());
       if (!request) break;
     }
+    // Takes `read_result` and clears it, or else issues the read. If that has to wait for the
+    // disk, the task is parked and resumes here with the result.
     const std::optional<ReadResult> result =
         next_result(state_.parked_tasks_, task, read_result, [&] { return *std::move(request); });
     if (!result) return std::nullopt;

@@ -139,6 +139,8 @@ void Scrubber::hash_range(ScrubTask task, ReadResult* read_result) {
       request = next_read(task);
       if (!request) return finish(std::move(task));
     }
+    // Takes `read_result` and clears it, or else issues the read. If that has to wait for the
+    // disk, the task is parked and resumes here with the result.
     const std::optional<ReadResult> result =
         next_result(state_.tasks_, task, read_result, [&] { return *std::move(request); });
     if (!result) return;

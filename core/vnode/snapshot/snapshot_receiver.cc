@@ -145,6 +145,8 @@ void SnapshotReceiver::scan_local_entries(SnapshotScanTask task, ReadResult* rea
       page.limit_records = uint32_t(turn.env.knobs.vnode.fetch_scan_records);
       return page;
     };
+    // Takes `read_result` and clears it, or else issues the read. If that has to wait for the
+    // disk, the task is parked and resumes here with the result.
     const std::optional<ReadResult> result = next_result(state_.scans_, task, read_result, request);
     if (!result) return;
     absl::Status status = result->status;

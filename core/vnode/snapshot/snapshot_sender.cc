@@ -55,6 +55,7 @@ void SnapshotSender::resend(NodeNumber to) {
   send(to, message);
 }
 
+// Reads the session's clock once, and then one part: entries, or rows of the log or the results.
 void SnapshotSender::read_part(SnapshotSendTask task, ReadResult* read_result) {
   for (;;) {
     const SnapshotSession& session = state_.sessions_.get(task.to);
@@ -63,6 +64,8 @@ void SnapshotSender::read_part(SnapshotSendTask task, ReadResult* read_result) {
       request = next_read(session, task);
       if (!request) return send_part(task, /*rows=*/{});
     }
+    // Takes `read_result` and clears it, or else issues the read. If that has to wait for the
+    // disk, the task is parked and resumes here with the result.
     const std::optional<ReadResult> result =
         next_result(state_.sends_, task, read_result, [&] { return *std::move(request); });
     if (!result) return;

@@ -1,6 +1,7 @@
-// Tests when a vnode persists the counter of its own mutations. counter_to_write(newest, lead)
-// returns the value to store, if a write is needed. A sole owner stores `lead` more than its newest
-// counter, to save writes. A vnode with peers uses a lead of 0.
+// Tests when a vnode persists the counter of its own mutations. counter_to_write(newest,
+// preallocation) returns the value to store, if a write is needed. A sole owner stores
+// `preallocation` more than its newest counter, to save writes. A vnode with peers uses a
+// preallocation of 0.
 #include "core/vnode/state/own_clock_row.h"
 
 #include <doctest/doctest.h>
@@ -17,7 +18,7 @@ TEST_CASE("own clock row: runs ahead of the clock and never falls behind") {
   CHECK(row.counter_to_write(12, 10) == 22);
 }
 
-TEST_CASE("own clock row: is exact when the lead is 0") {
+TEST_CASE("own clock row: is exact when the preallocation is 0") {
   OwnClockRow row;
   CHECK(row.counter_to_write(1, 10) == 11);
   CHECK_FALSE(row.is_exact(1));

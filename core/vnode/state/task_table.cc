@@ -15,7 +15,7 @@ OpId TaskTable::begin_wait(TaskKind kind) {
 
 TaskKind TaskTable::end_wait(OpId read) {
   const auto wait = waits_.extract(read);
-  VORDB_ASSERT(!wait.empty(), "a task must wait for a completed read");
+  VORDB_ASSERT(!wait.empty(), "a completed read must have a waiting task");
   return wait.mapped();
 }
 

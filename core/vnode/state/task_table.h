@@ -88,8 +88,8 @@ class TaskTable {
   void check_invariants() const;
 
  private:
-  OpId first_op_;
-  OpId next_op_;
+  OpId first_op_ = 0;
+  OpId next_op_ = 0;
   TaskQueue<KeyTask> key_tasks_;
   absl::btree_map<OpId, TaskKind> waits_;
   ParkedTasks<KeyTask> parked_tasks_;
