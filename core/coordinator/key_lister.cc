@@ -159,7 +159,7 @@ void KeyLister::merge_replica_reply(KeyListReply&& reply) {
     part.responders.push_back(node);
     add_keys(part, std::move(reply));
   } else if (reply.error->code == ErrorCode::kBucketNotFound && node == turn.node) {
-    // Only the local error proves a deletion. Another node may not know the bucket yet.
+    // This node's own configuration lacks the bucket, so no other reply can help.
     return end_listing(part.listing, ClientReply::from_error(*std::move(reply.error)));
   } else if (!has_node(part.failed_nodes, node)) {
     part.failed_nodes.push_back(node);

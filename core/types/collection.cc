@@ -16,7 +16,8 @@ void attach_if_unchanged(Edit& edit, const KeyState& state, std::string_view sub
 }
 
 // A removal keeps the expiration time but replicates it, so that no owner receives part of the key
-// without its expiry, or the removal of expired data after the expiry's renewal (D12).
+// without its expiry, or the removal of expired data after the expiry's renewal (D12). If the key
+// has expired, the edit counts as a purge.
 void attach_expiry(Edit& edit, const KeyState& state, Hlc hlc) {
   if (!state.find(crdt::meta_subkey())) return;
   edit.is_purge = expired_meta(state, hlc.ms()) != nullptr;

@@ -2,7 +2,7 @@
 // counters. It implements deletion and expiry. In a bucket with a TTL, a key has an additional
 // entry with its expiration time (the "meta" entry), which effective updates extend. A purge is the
 // mutation that removes the entries of an expired key. To attach an entry is to replicate it with a
-// mutation that does not change it.
+// mutation that does not change it. A large key is deleted in steps: one mutation per page.
 // Labels such as D12 refer to rules in docs/internals/replication.md.
 #pragma once
 

@@ -23,8 +23,8 @@ void append_element_subkeys(const KeyMutation& mutation, std::vector<std::string
     subkeys.push_back(crdt::element_subkey(element));
 }
 
-// Returns the elements in byte order. If the set continues after this page, `next` is the element
-// at which the limit truncated the response, or else the last element that the owners read.
+// Returns the elements in byte order. If the set continues after this page, the next page starts
+// after `next`: the last element returned if the limit was reached, or else the last one read.
 ClientReply list_elements(const ReadQuery& query, std::span<const KeyEntry> entries) {
   ClientReply reply;
   std::string_view last;

@@ -59,7 +59,7 @@ void reject_without_vnode(const KeyMutation& mutation, NodeNumber self,
 void reject_without_vnode(const KeyRead& read, NodeNumber self, std::vector<Envelope>& outbox) {
   KeyReadReply reply;
   reply.op = read.op;
-  reply.has_version_changed = true;  // the owners have changed, so the coordinator ignores it
+  reply.has_version_changed = true;  // so the coordinator reads another owner
   outbox.push_back(to_coordinator(self, read, std::move(reply)));
 }
 

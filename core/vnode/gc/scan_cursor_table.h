@@ -42,7 +42,7 @@ class ScanCursorTable {
   bool in_progress(Kind kind) const { return cursors_.contains(kind); }
   // Whether the scan is in progress and has no read outstanding.
   bool is_ready(Kind kind) const;
-  // The key of the last record scanned; empty at the beginning of the table.
+  // The key of the last record scanned; empty at the beginning of the table, and for kDotLog.
   const std::string& last_key(Kind kind) const { return cursors_.at(kind).last_key; }
   // Records that a page read is outstanding.
   void mark_waiting(Kind kind) { cursors_.at(kind).is_waiting = true; }

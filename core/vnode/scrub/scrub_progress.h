@@ -4,7 +4,7 @@
 // Owners with equal vnode clocks (sets of merged mutation IDs) have equal entries, unless a read
 // repair delivered the effects of a mutation that is not in the clock yet. A range that differs is
 // therefore only a suspected mismatch at first. The mismatch is confirmed once all owners have
-// reported the compared clock with a timestamp later than every write in the range.
+// reported the compared clock with a timestamp no earlier than any write in the range.
 #pragma once
 
 #include <cstdint>
