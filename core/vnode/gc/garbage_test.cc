@@ -171,21 +171,26 @@ TEST_CASE("D12: a renewal of the deadline carries the preceding purge") {
   for (const uint32_t renewer : {2, 3}) {
     CAPTURE(renewer);
     VnodeHarness harness(3);
+    // With W = 3, an owner purges without waiting for the others.
+    const BucketId set =
+        harness.create_bucket(BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, /*quorum=*/3);
+    for (const uint32_t node : kNodes) harness.apply_configuration(node);
     harness.quiesce();
-    harness.add(1, "s", {"x"}, kSet);
+    harness.add(1, "s", {"x"}, set);
     harness.run_until_idle(1);
     harness.quiesce(8);
     REQUIRE(harness.logged_dot_count(3) == 0);
     harness.advance_time(VnodeHarness::kTtlMs + kPurgeStaggerMs);
     sweep(harness, 2);
+    REQUIRE(harness.live_elements(2, "s", set).empty());
     harness.deliver_filtered([&](const auto& p, const auto&) { return p.to == 3 && renewer == 3; });
-    harness.add(renewer, "s", {"y"}, kSet);
+    harness.add(renewer, "s", {"y"}, set);
     harness.run_until_idle(renewer);
     harness.deliver_filtered(
         [](const auto& p, const auto& m) { return p.to == 1 && m.has_delta(); });
-    CHECK(harness.members(1, "s", kSet) == Members{"y"});
-    CHECK(harness.live_elements(1, "s", kSet) == Members{"y"});
-    check_ends_empty(harness);
+    CHECK(harness.members(1, "s", set) == Members{"y"});
+    CHECK(harness.live_elements(1, "s", set) == Members{"y"});
+    check_ends_empty(harness, set);
   }
 }
 

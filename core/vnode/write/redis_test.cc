@@ -455,6 +455,18 @@ TEST_CASE("redis: a deletion that outlasts its timeout reports its progress") {
   CHECK(harness.progress_reports >= 4);
 }
 
+TEST_CASE("redis: counter subtotals do not count toward the size limit of a transaction") {
+  RedisOwners owners(/*step_entries=*/4);
+  // A transaction may delete four fields. The second finds three, and six subtotals with the reset
+  // ones.
+  for (const char* increments :
+       {"HINCRBY k a 1;HINCRBY k b 1;HINCRBY k c 1", "HINCRBY k d 1;HINCRBY k e 1;HINCRBY k f 1"}) {
+    owners.run_everywhere(1, increments);
+    owners.run_everywhere(1, "HKEYS k;DEL k");
+    CHECK(owners.shown(1) == "absent");
+  }
+}
+
 TEST_CASE("redis: a large key is deleted and purged in steps") {
   for (const char* removal : {"DEL k", "SET k v PX 1", "EXPIRE k 1"}) {
     INFO(std::string(removal));
