@@ -16,6 +16,7 @@ Edit overflow(const char* message, const char* hint) {
   return Edit::rejection({ErrorCode::kOverflow, Outcome::kRejected, message, hint});
 }
 
+// NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class CounterType final : public Collection {
  public:
   // A deletion takes one step, because a partly reset counter would show a value that it never had.

@@ -89,6 +89,7 @@ bool exceeds_dot_size(KeyEditor& editor) {
   return bytes > kMaxDotBytes;
 }
 
+// NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class RedisType final : public DataType {
  public:
   constexpr RedisType() : DataType(Layout::kHeaderAndMembers) {}

@@ -15,6 +15,7 @@ namespace vordb::types {
 
 namespace {
 
+// NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class RegisterType final : public DataType {
  public:
   constexpr RegisterType() : DataType(Layout::kSingleEntry) {}

@@ -43,6 +43,7 @@ ClientReply list_elements(const ReadQuery& query, std::span<const KeyEntry> entr
   return reply;
 }
 
+// NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class SetType final : public Collection {
  public:
   constexpr SetType() : Collection(/*deletion_range=*/LoadPlan::Range::kPage) {}

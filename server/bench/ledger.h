@@ -26,7 +26,7 @@ namespace vordb::server {
 struct LedgerKey {
   BucketType type = BucketType::kLww;
   std::string name;
-  std::string bucket = "";  // empty: the default bucket of the type
+  std::string bucket = {};  // empty: the default bucket of the type
   auto operator<=>(const LedgerKey&) const = default;
 };
 

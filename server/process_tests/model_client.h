@@ -35,7 +35,7 @@ class ModelClient {
  private:
   struct Key : LedgerKey {
     bool is_undecided = false;  // it has an unknown write
-    std::string context = "";
+    std::string context = {};
   };
 
   pb::Response call(const pb::Request& request);
