@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "core/api/operations.h"
@@ -105,6 +106,14 @@ struct ClientError {
   std::string expected_type = {};  // for kTypeMismatch: the bucket's type
   VORDB_FIELDS(ClientError, code, outcome, message, hint, expected_type)
 };
+
+// Returns an error that guarantees that the request was not and will not be applied.
+inline ClientError rejected(ErrorCode code, std::string message, std::string hint) {
+  return {code, Outcome::kRejected, std::move(message), std::move(hint)};
+}
+inline ClientError bucket_deleted() {
+  return rejected(ErrorCode::kBucketNotFound, "the bucket was deleted", "");
+}
 
 struct ClientReply {
   enum class Kind : uint8_t {

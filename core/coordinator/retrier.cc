@@ -200,8 +200,7 @@ void Retrier::fail_bucket_dropped(OpId op) {
                                     : "the bucket was deleted while the request was in flight",
                                 ""});
   }
-  fail(op,
-       ClientError{ErrorCode::kBucketNotFound, Outcome::kRejected, "the bucket was deleted", ""});
+  fail(op, bucket_deleted());
 }
 
 }  // namespace vordb::coordinator

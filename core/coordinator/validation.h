@@ -8,7 +8,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "core/api/client_api.h"
 #include "core/coordinator/state/owner_sets.h"
@@ -17,10 +16,6 @@
 
 namespace vordb::coordinator {
 
-// Returns an error that promises that the request had no effect.
-inline ClientError rejected(ErrorCode code, std::string message, std::string hint) {
-  return {code, Outcome::kRejected, std::move(message), std::move(hint)};
-}
 ClientError bucket_not_found();
 
 // Returns the bucket name in the request's `config`, or else its `bucket`.

@@ -185,7 +185,7 @@ void Writer::send_mutation(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
   if (!turn.configuration.bucket(quorum.mutation->bucket)) {
-    return fail(op, rejected(ErrorCode::kBucketNotFound, "the bucket was deleted", ""));
+    return fail(op, bucket_deleted());
   }
   if (const uint64_t bytes = quorum.mutation->value.size(); bytes > max_unreserved_bytes(turn))
     shared.transfers.response_sizes().record(quorum.read, bytes, max_unreserved_bytes(turn));

@@ -2,10 +2,6 @@
 
 namespace vordb::vnode {
 
-ClientError rejected(ErrorCode code, std::string message, std::string hint) {
-  return ClientError{code, Outcome::kRejected, std::move(message), std::move(hint)};
-}
-
 ClientError not_owner() {
   return rejected(ErrorCode::kNotReady, "this node does not own the partition",
                   "retry; cluster membership is changing");
@@ -42,10 +38,6 @@ ClientError clock_ahead() {
 ClientError disk_stalled() {
   return rejected(ErrorCode::kUnavailable, "a replica's disk is stalled",
                   "retry; /readyz identifies the affected node");
-}
-
-ClientError bucket_deleted() {
-  return rejected(ErrorCode::kBucketNotFound, "the bucket was deleted", "");
 }
 
 void reject_without_vnode(const KeyMutation& mutation, NodeNumber self,

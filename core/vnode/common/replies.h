@@ -19,9 +19,6 @@ Envelope to_coordinator(NodeNumber self, const Request& request, Message&& reply
                   request.from == self ? 0 : request.from};
 }
 
-// Returns an error that guarantees that the request was not and will not be applied.
-ClientError rejected(ErrorCode code, std::string message, std::string hint);
-
 ClientError not_owner();
 ClientError corrupt_partition();
 ClientError read_failed();            // a disk read failed without evidence of corruption
@@ -29,7 +26,6 @@ ClientError not_synced();             // the vnode is new and has too little dat
 ClientError idempotency_not_ready();  // a previous owner may have handled the idempotency key
 ClientError clock_ahead();
 ClientError disk_stalled();
-ClientError bucket_deleted();
 
 // Rejects a request for a partition for which this node has no vnode, without creating one. Such
 // requests come from peers with a different configuration.
