@@ -112,6 +112,9 @@ struct Configuration {
 
   const Bucket* bucket(BucketId id) const;
   const Bucket* bucket(std::string_view name) const;
+  // Whether a later configuration has created the bucket, so that its absence is no deletion. A
+  // bucket's ID is the epoch of its creation.
+  bool is_future_bucket(BucketId id) const { return id > epoch; }
   const User* user(UserId id) const;
   const User* user(std::string_view name) const;
   const Member* member(NodeNumber node) const;

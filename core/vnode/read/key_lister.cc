@@ -32,8 +32,7 @@ void KeyLister::begin(KeyList list) {
                                          : not_synced();
     return reply_to(list, std::move(reply));
   }
-  // A bucket's ID is the epoch of its creation, so this node has not learned of the bucket yet.
-  if (list.bucket > turn.configuration.epoch)
+  if (turn.configuration.is_future_bucket(list.bucket))
     return reply_to(list, KeyListReply{.op = list.op, .error = not_synced()});
   // Expiry is evaluated at the vnode's time, which is at least the coordinator's.
   vnode.time.observe_read(list.now_ms, turn.env.clock.now());

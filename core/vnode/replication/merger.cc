@@ -35,8 +35,7 @@ void Merger::receive(const pb::Updates& updates, const ReplicaId& from, uint64_t
 
 absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& prototype) {
   VORDB_ASSERT(vnode.status.is_activated, "a vnode must have the fence before it accepts data");
-  // A bucket's ID is the epoch (sequence number) of the configuration that created it.
-  if (update.bucket_id() > turn.configuration.epoch)
+  if (turn.configuration.is_future_bucket(update.bucket_id()))
     return absl::UnavailableError("the bucket is not known yet");
   KeyTask task = KeyTask::of(update.bucket_id(), update.key());
   const Bucket* bucket = turn.configuration.bucket(task.bucket);

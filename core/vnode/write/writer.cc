@@ -241,8 +241,7 @@ std::optional<ClientError> Writer::execution_error(const KeyTask& task,
                                                    const Bucket* bucket) const {
   const MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& mutation = mutate.mutation;
-  // A bucket's ID is the epoch of its creation.
-  if (!bucket && task.bucket > turn.configuration.epoch)
+  if (!bucket && turn.configuration.is_future_bucket(task.bucket))
     return rejected(ErrorCode::kUnavailable, "the bucket is not known to this node yet", "retry");
   if (!bucket) return bucket_deleted();
   if (vnode.is_corrupt()) return corrupt_partition();
