@@ -40,9 +40,7 @@ bool is_disk_full(const pb::NodeReport& report) {
   return report.disk_free_bytes() < report.disk_reserve_bytes();
 }
 
-bool is_serving(const MemberObservation& seen) {
-  return seen.is_reachable && seen.report && seen.report->is_serving();
-}
+bool is_serving(const MemberObservation& seen) { return seen.report && seen.report->is_serving(); }
 
 class HealthEvaluator {
  public:
@@ -181,7 +179,7 @@ class HealthEvaluator {
            "deletes its data. If its cluster is the one to keep, do that on this node instead.");
       return block_restart();
     }
-    if (!health.observation.is_reachable) {
+    if (!health.observation.is_reachable()) {
       warn("members", name, fmt::format("{} does not respond at {}.", name, health.member.address),
            fmt::format(
                "On its host, run `systemctl status vordb` and `journalctl -u vordb`, and check the "
@@ -373,7 +371,7 @@ class HealthEvaluator {
   void check_clocks() {
     std::vector<std::pair<int64_t, std::string>> offsets;
     for (const MemberHealth& member : health_.members) {
-      if (member.observation.is_reachable && member.observation.clock_offset_ms)
+      if (member.observation.is_reachable() && member.observation.clock_offset_ms)
         offsets.emplace_back(*member.observation.clock_offset_ms, member.member.node_id);
     }
     if (offsets.empty()) return;

@@ -17,12 +17,13 @@ namespace vordb::io {
 
 // The observed state of a member, including the local node.
 struct MemberObservation {
-  bool is_reachable = false;
   // The status that the member reported. Absent if the member is unreachable.
   std::optional<pb::NodeReport> report;
   std::optional<int64_t> clock_offset_ms;  // its wall clock minus this node's
   // The node at the member's address has another cluster ID. The member is then unreachable.
   bool is_in_other_cluster = false;
+
+  bool is_reachable() const { return report.has_value(); }
 };
 
 struct HealthInput {

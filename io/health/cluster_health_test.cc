@@ -23,7 +23,7 @@ struct Fixture {
       healthy.set_disk_free_bytes(1000 << 20);
       healthy.set_disk_reserve_bytes(100 << 20);
       healthy.set_certificate_seconds_left(int64_t{15} * 86'400);
-      seen[node] = {true, healthy, 0};
+      seen[node] = {healthy, 0};
     }
     configuration = initial_configuration(std::string(16, 'c'), 16, members, BucketConfig{});
   }

@@ -20,7 +20,7 @@ OrderedJson member_json(const MemberHealth& health) {
                       {"zone", health.member.zone},
                       {"state", seen.report ? seen.report->state() : state_without_report},
                       {"partitions", health.partitions}};
-  if (seen.is_reachable && seen.clock_offset_ms) json["clock_offset_ms"] = *seen.clock_offset_ms;
+  if (seen.is_reachable() && seen.clock_offset_ms) json["clock_offset_ms"] = *seen.clock_offset_ms;
   if (!seen.report) return json;
   json["version"] = seen.report->version();
   json["uptime_ms"] = seen.report->uptime_ms();

@@ -318,7 +318,7 @@ ClusterHealth AdminService::build_health(const std::vector<ShardSample>& samples
   const ShardStats& first = samples.front().stats;
   HealthInput input{
       *configuration, build_report(samples), {}, options_.max_clock_drift_ms, first.outsiders};
-  input.members[shards_.front()->node()] = {true, input.local, 0};
+  input.members[shards_.front()->node()] = {input.local, 0};
   for (const Member* member : other_members(*configuration)) {
     const PeerLink* link = peers_.link(member->address);
     if (!link) continue;
@@ -329,7 +329,6 @@ ClusterHealth AdminService::build_health(const std::vector<ShardSample>& samples
                                seen.report->cluster() != input.local.cluster();
     if (seen.is_in_other_cluster || (seen.report && seen.report->node_id() != member->node_id))
       seen.report.reset();
-    seen.is_reachable = seen.report.has_value();
     const auto peer = first.peers.find(member->node);
     if (peer != first.peers.end() && peer->second.clock_ahead_ms)
       seen.clock_offset_ms = -*peer->second.clock_ahead_ms;
