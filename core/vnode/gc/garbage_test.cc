@@ -36,6 +36,14 @@ void sweep(VnodeHarness& harness, uint32_t node) {
   harness.run_until_idle(node);
 }
 
+// Creates a set bucket with a TTL and W = 3, in which an owner purges without waiting for others.
+BucketId create_eagerly_purged_set(VnodeHarness& harness) {
+  const BucketId set =
+      harness.create_bucket(BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, /*quorum=*/3);
+  for (const uint32_t node : kNodes) harness.apply_configuration(node);
+  return set;
+}
+
 // Lets the set expire, and checks that garbage collection leaves no entry on any owner.
 void check_ends_empty(VnodeHarness& harness, BucketId set = kSet) {
   harness.advance_time(VnodeHarness::kTtlMs + kPurgeStaggerMs);
@@ -57,10 +65,7 @@ void check_ends_empty(VnodeHarness& harness, BucketId set = kSet) {
 // missing element's dot holds back the stable time.
 TEST_CASE("D12: a deadline is kept for an older element even if every owner has every removal") {
   VnodeHarness harness(3);
-  // With W = 3, an owner purges without waiting for the others.
-  const BucketId set =
-      harness.create_bucket(BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, /*quorum=*/3);
-  for (const uint32_t node : kNodes) harness.apply_configuration(node);
+  const BucketId set = create_eagerly_purged_set(harness);
   harness.quiesce();
   harness.add(2, "s", {"unseen"}, set);
   harness.run_until_idle(2);
@@ -87,10 +92,7 @@ TEST_CASE("D12: a deadline is kept for an older element even if every owner has 
 // after the deadline. Then the purging owner loses its disk.
 TEST_CASE("D12: a deadline is kept while another owner lacks a removal") {
   VnodeHarness harness(3);
-  // With W = 3, an owner purges without waiting for the others.
-  const BucketId set =
-      harness.create_bucket(BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, /*quorum=*/3);
-  for (const uint32_t node : kNodes) harness.apply_configuration(node);
+  const BucketId set = create_eagerly_purged_set(harness);
   harness.quiesce();
   harness.add(1, "s", {"x"}, set);
   harness.run_until_idle(1);
@@ -171,10 +173,7 @@ TEST_CASE("D12: a renewal of the deadline carries the preceding purge") {
   for (const uint32_t renewer : {2, 3}) {
     CAPTURE(renewer);
     VnodeHarness harness(3);
-    // With W = 3, an owner purges without waiting for the others.
-    const BucketId set =
-        harness.create_bucket(BucketType::kOrswot, VnodeHarness::kTtlMs / 1000, /*quorum=*/3);
-    for (const uint32_t node : kNodes) harness.apply_configuration(node);
+    const BucketId set = create_eagerly_purged_set(harness);
     harness.quiesce();
     harness.add(1, "s", {"x"}, set);
     harness.run_until_idle(1);
