@@ -93,7 +93,7 @@ void Component::send(std::span<const NodeNumber> to, pb::PeerMessage& message) {
   message.set_epoch(vnode.roles.epoch);
   message.set_partition_version(vnode.roles.partition_version);
   // The short wire form replaces repeated replica IDs with back references. A message that has them
-  // was sent before, and already names its sender. Older peers need the full form.
+  // was sent before, and already names its sender. Non-members need the full form.
   if (!message.has_back_refs()) to_pb(vnode.self, message.mutable_from_replica());
   const auto form_for = [&](NodeNumber node) { return wire_form(turn.configuration, node); };
   const auto is_short = [&](NodeNumber node) { return form_for(node) == WireForm::kShort; };
