@@ -307,6 +307,7 @@ class HealthEvaluator {
            "First check which side has the data to keep, and stop the other, so that no client "
            "uses it. To add a node to the side that you keep, start it once with --fresh-start and "
            "seed_nodes, which deletes its data.");
+      block_restart();  // the cluster may have split, and this side may be the wrong one
     }
   }
 
