@@ -15,6 +15,7 @@ option(BUILD_TESTING "Build the tests and the proofs (implies the simulator)" ON
 option(VORDB_SIMULATOR "Build the simulator, vordb-sim" ON)
 option(VORDB_WERROR "Treat compiler warnings as errors" OFF)
 option(VORDB_STATIC_LIBS "Link RocksDB, protobuf and jemalloc statically" OFF)
+set(VORDB_ROCKSDB_ROOT "" CACHE PATH "The installation prefix of a RocksDB to use instead of the system's")
 option(VORDB_JEMALLOC "Use jemalloc as the allocator" ON)
 option(VORDB_SYSTEMD "Report readiness to systemd" ON)
 option(VORDB_LTO "Enable link-time optimization" OFF)

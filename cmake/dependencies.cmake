@@ -60,7 +60,24 @@ vordb_find_package(CLI11 libcli11-dev CONFIG)
 vordb_find_library(xxhash libxxhash-dev xxhash.h xxhash)
 vordb_find_library(hiredis libhiredis-dev hiredis/hiredis.h hiredis)
 vordb_find_library(sodium libsodium-dev sodium.h sodium)
-vordb_find_library(rocksdb librocksdb-dev rocksdb/db.h ${rocksdb_library})
+if(VORDB_ROCKSDB_ROOT)
+  # The shared library names its own dependencies, which differ between builds.
+  find_library(rocksdb_in_root NAMES rocksdb PATHS "${VORDB_ROCKSDB_ROOT}" PATH_SUFFIXES lib lib64
+    "lib/${CMAKE_LIBRARY_ARCHITECTURE}" NO_DEFAULT_PATH NO_CACHE)
+  if(NOT rocksdb_in_root MATCHES "\\.so$" OR NOT EXISTS "${VORDB_ROCKSDB_ROOT}/include/rocksdb/db.h")
+    message(FATAL_ERROR "VORDB_ROCKSDB_ROOT is ${VORDB_ROCKSDB_ROOT}, which lacks include/rocksdb/db.h or "
+      "lib/librocksdb.so. Set it to the prefix of a RocksDB installation with a shared library, or to "
+      "an empty string for the system's RocksDB.")
+  endif()
+  add_library(rocksdb::rocksdb SHARED IMPORTED GLOBAL)
+  set_target_properties(rocksdb::rocksdb PROPERTIES IMPORTED_LOCATION "${rocksdb_in_root}"
+    INTERFACE_INCLUDE_DIRECTORIES "${VORDB_ROCKSDB_ROOT}/include"
+    # The prefix may have a newer C++ runtime than the compiler's, which the programs then load.
+    INTERFACE_LINK_OPTIONS "LINKER:--allow-shlib-undefined")
+  set(CMAKE_INSTALL_RPATH_USE_LINK_PATH ON)
+else()
+  vordb_find_library(rocksdb librocksdb-dev rocksdb/db.h ${rocksdb_library})
+endif()
 # Header-only. The name of its CMake target differs between versions 3 and 4.
 find_path(VORDB_UTFCPP_INCLUDE utf8cpp/utf8/core.h)
 if(NOT VORDB_UTFCPP_INCLUDE)
@@ -97,7 +114,7 @@ if(missing)
     "CMAKE_PREFIX_PATH.")
 endif()
 
-if(VORDB_STATIC_LIBS)
+if(VORDB_STATIC_LIBS AND NOT VORDB_ROCKSDB_ROOT)
   target_link_libraries(rocksdb::rocksdb INTERFACE snappy z bz2 lz4 zstd)
 endif()
 

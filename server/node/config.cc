@@ -22,6 +22,7 @@
 #include "core/cluster/join/bootstrap.h"
 #include "core/types/redis/commands/command_table.h"
 #include "io/access/secret_file.h"
+#include "io/rocks/rocks_version.h"
 #include "server/common/help_formatter.h"
 #include "server/common/parse_arguments.h"
 #include "server/common/read_bytes.h"
@@ -468,7 +469,8 @@ Config load_config(const std::vector<std::string>& arguments, const Environment&
   warn_above_limits(config, limits);
   if (config.errors.empty()) check_combinations(config);
 
-  if (flags.version) config.text = fmt::format("vordb {}\n", version());
+  if (flags.version)
+    config.text = fmt::format("vordb {}\nRocksDB {}\n", version(), io::rocksdb_version());
   if (flags.print_config_docs) config.text = config_docs();
   if (flags.print_redis_docs) config.text = redis::command_reference();
   if (flags.version || flags.print_config_docs || flags.print_redis_docs) {

@@ -354,7 +354,8 @@ TEST_CASE("every program prints its version and commit") {
     const ProgramResult result = run_program(name, {"--version"});
     CHECK(result.exit_status == 0);
     const std::regex expected(name +
-                              R"( \d+\.\d+\.\d+ \(commit ([0-9a-f]{12,}(-dirty)?|unknown)\)\n)");
+                              R"( \d+\.\d+\.\d+ \(commit ([0-9a-f]{12,}(-dirty)?|unknown)\)\n)" +
+                              (name == std::string("vordb") ? R"(RocksDB \d+\.\d+\.\d+\n)" : ""));
     CHECK_MESSAGE(std::regex_match(result.out, expected), result.out);
   }
 }
