@@ -9,6 +9,7 @@
 #include <string>
 
 #include "rocksdb/listener.h"
+#include "rocksdb/perf_level.h"
 
 namespace vordb::io {
 
@@ -21,6 +22,13 @@ class CompactionMonitor : public rocksdb::EventListener {
   void update_debt(rocksdb::DB& db);
 
   void OnStallConditionsChanged(const rocksdb::WriteStallInfo& info) override;
+  // These run on the job's thread. RocksDB's perf counters would count every key comparison.
+  void OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
+    rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
+  }
+  void OnSubcompactionBegin(const rocksdb::SubcompactionJobInfo&) override {
+    rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
+  }
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo&) override {
     update_debt(*db);
   }

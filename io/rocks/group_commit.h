@@ -3,8 +3,8 @@
 //
 // All shards (event loop threads) share this thread, because RocksDB serializes writes to its
 // write-ahead log (WAL) anyway and a shared group needs only one fdatasync. A node's commits are
-// therefore totally ordered. A batch is never split across groups. A failed write or sync
-// terminates the process.
+// therefore totally ordered. The commits of one enqueue() are never split across groups. A failed
+// write or sync terminates the process.
 #pragma once
 
 #include <atomic>

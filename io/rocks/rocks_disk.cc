@@ -10,6 +10,7 @@
 #include "io/rocks/space_reclaimer.h"
 #include "rocksdb/db.h"
 #include "rocksdb/perf_context.h"
+#include "rocksdb/perf_level.h"
 #include "rocksdb/snapshot.h"
 
 namespace vordb::io {
@@ -77,6 +78,9 @@ std::optional<ReadResult> read_store(RocksStore& store, const ReadRequest& reque
   options.snapshot = snapshot;
   rocksdb::ColumnFamilyHandle* family = store.family(request.family);
   ReadResult result;
+  // The perf counters slow down every key comparison, and only scans need one of them.
+  rocksdb::SetPerfLevel(request.is_point() ? rocksdb::PerfLevel::kDisable
+                                           : rocksdb::PerfLevel::kEnableCount);
   const auto read = request.is_point() ? read_point : read_range;
   const rocksdb::Status status = read(store.db(), options, family, request, result);
   if (status.IsIncomplete()) return std::nullopt;

@@ -109,11 +109,16 @@ rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options) {
   table.cache_index_and_filter_blocks = true;
   table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
   table.partition_filters = true;
+  // Every point read checks all tables of level 0, so their partitions bypass the cache lookup.
+  table.metadata_cache_options.partition_pinning = rocksdb::PinningTier::kFlushedAndSimilar;
 
   rocksdb::ColumnFamilyOptions family;
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   family.write_buffer_size = options.cf_write_buffer_size_mb * kMiB;
   family.max_write_buffer_number = 3;
+  // Most writes of a key that is not cached first read records that the memtable does not have.
+  family.memtable_whole_key_filtering = true;
+  family.memtable_prefix_bloom_size_ratio = 0.02;
   // Newer versions of RocksDB enable this by default. The sizes and compression below assume fixed
   // levels.
   family.level_compaction_dynamic_level_bytes = false;

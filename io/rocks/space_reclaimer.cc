@@ -159,7 +159,7 @@ SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only,
     return Outcome::kNoGain;
   std::optional<FamilyUsage> usage = measure_family(db_, handle);
   if (!usage) return Outcome::kNoGain;
-  // Further writes will flush the memtable anyway, and most of its tombstones are the dot log's.
+  // Further writes will flush the memtable anyway, and with it the tombstones of short-lived rows.
   if (has_recent_writes && !low_space) usage->tombstones -= usage->unflushed_tombstones;
   // Skipping this many tombstones costs about as much CPU time as compacting the family.
   state.skip_limit = std::max({kMinSkipLimit, 8 * usage->records, usage->table_bytes / 16});
