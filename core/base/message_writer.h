@@ -36,8 +36,11 @@ class MessageWriter {
     write_tag(field, kFixed64);
   }
   void write_bytes(uint32_t field, std::string_view value) {
-    if (value.empty()) return;
-    std::memcpy(prepend(value.size()), value.data(), value.size());
+    if (!value.empty()) write_repeated_bytes(field, value);
+  }
+  // Writes one element of a repeated field, which is not omitted if it is empty.
+  void write_repeated_bytes(uint32_t field, std::string_view value) {
+    value.copy(prepend(value.size()), value.size());
     write_length(field, value.size());
   }
   // Writes a nested message, whose fields the callback `write` must write.

@@ -98,7 +98,9 @@ absl::Status check_identity(const NodeOptions& options, const pb::NodeRecord& no
   if (node.format() != cluster::kDataFormat) {
     return absl::FailedPreconditionError(
         absl::StrCat("the data directory has format version ", node.format(),
-                     ", but this binary supports only version ", cluster::kDataFormat));
+                     ", but this binary supports only version ", cluster::kDataFormat,
+                     ". Run `vordb-cli dump` against the version that wrote it, and "
+                     "`vordb-cli load` against this version with an empty data_dir"));
   }
   if (node.node_id() != options.node_id) {
     return absl::FailedPreconditionError(absl::StrCat(

@@ -36,6 +36,7 @@ void VersionVector::raise(const ReplicaId& replica, Number counter) {
 }
 
 void VersionVector::join(const VersionVector& other) {
+  reserve(other.components_.size());
   for (const Component& c : other.components_) raise(c.replica, c.counter);
 }
 

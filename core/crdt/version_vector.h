@@ -28,6 +28,7 @@ class VersionVector {
   bool covers(const Dot& dot) const { return dot.counter <= get(dot.replica); }
   bool covers(const VersionVector& other) const;
 
+  void reserve(size_t replicas) { components_.reserve(replicas); }
   // Raises the replica's component to at least `counter`.
   void raise(const ReplicaId& replica, Number counter);
   void raise(const Dot& dot) { raise(dot.replica, dot.counter); }

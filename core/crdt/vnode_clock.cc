@@ -77,6 +77,7 @@ Number VnodeClock::highest_of(const ReplicaId& id) const {
 
 VersionVector VnodeClock::base() const {
   VersionVector result;
+  result.reserve(replicas_.size());
   for (const Replica& r : replicas_) result.raise(r.id, r.base);
   return result;
 }

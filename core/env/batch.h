@@ -80,6 +80,8 @@ class Batch {
   bool operator==(const Batch&) const = default;
 
  private:
+  static constexpr size_t kMinBytes = 512;  // fits the batch of a typical mutation
+
   struct Header {
     uint32_t value_bytes;
     uint32_t key_bytes;
@@ -91,7 +93,7 @@ class Batch {
     const Header header{uint32_t(value.size()), uint32_t(key.size()), family, uint16_t(kind)};
     // Reserve first, so that a write reallocates at most once.
     const size_t bytes = rep_.size() + sizeof header + key.size() + value.size();
-    if (bytes > rep_.capacity()) rep_.reserve(std::max(bytes, 2 * rep_.capacity()));
+    if (bytes > rep_.capacity()) rep_.reserve(std::max({bytes, 2 * rep_.capacity(), kMinBytes}));
     rep_.append(reinterpret_cast<const char*>(&header), sizeof header);
     rep_.append(key);
     rep_.append(value);

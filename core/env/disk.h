@@ -5,10 +5,10 @@
 // completes with a DiskEvent on that shard. Data committed through one shard's Disk can be read
 // through the Disk of another shard of the same node.
 //
-// Guarantees. A batch is durable as a whole or not at all, and batches of one shard become durable
-// in the order of commit(). No read returns data of a batch before it is durable (in `buffered`
-// mode: before it would survive a kill -9). A failed commit or sync terminates the process and is
-// never retried. A read never returns bytes that are known to be corrupt.
+// Guarantees. The batches of one turn (see end_turn()) become durable together or not at all, and
+// those of one shard in the order of commit(). No read returns data of a batch before it is durable
+// (in `buffered` mode: before it would survive a kill -9). A failed commit or sync terminates the
+// process and is never retried. A read never returns bytes that are known to be corrupt.
 // Labels such as C34 refer to rules in docs/internals/membership.md.
 #pragma once
 
@@ -92,11 +92,11 @@ class Disk {
  public:
   virtual ~Disk() = default;
 
-  // Queues `batch`; the event kCommitted reports that it is durable. Batches queued in one turn
-  // (iteration of the shard's event loop) may share one sync.
+  // Queues `batch`; the event kCommitted reports that it is durable.
   virtual void commit(ActorId actor, OpId op, Batch batch) = 0;
 
-  // Ends a turn: batches queued since the last call may now be written. Cheap if there are none.
+  // Ends a turn (iteration of the shard's event loop): the batches queued since the last call are
+  // now written, atomically. Cheap if there are none.
   virtual void end_turn() = 0;
 
   // Returns the result at once if it does not require waiting for the device. Otherwise returns

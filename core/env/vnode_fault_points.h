@@ -45,6 +45,7 @@ enum class VnodeFaultPoint : uint8_t {
   // ---- background work
   kDelaySweep,  // the periodic garbage collection scan is postponed
   kSingleRecordSweepPage,
+  kCheckpointEarly,  // a segment of the journal ends before it is due
   kDelayLogTrim,
   kKeepLogRecord,        // a replication log record is kept although it could be trimmed
   kKeepStoredResult,     // the result for an expired idempotency key is kept

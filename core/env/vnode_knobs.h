@@ -17,7 +17,13 @@ struct VnodeKnobs {
   // The only replica of a partition reserves this many dots at a time, so that it need not store
   // its dot counter with every mutation.
   uint64_t own_clock_lead = 1000;
-  uint64_t max_strips = 256;  // entries whose causal context is compacted at once
+  // A segment of the journal ends at this size, or after this number of sync intervals. At most two
+  // segments exist, which bounds the log records in memory and the work at startup. The other
+  // owners have the duration of one segment to announce a dot before its record is spilled.
+  uint64_t journal_segment_bytes = 8 << 20;
+  uint64_t journal_segment_intervals = 3;
+  uint64_t max_journaled_bytes = 1024;  // a larger log record is written as rows at once
+  uint64_t max_strips = 256;            // entries whose causal context is compacted at once
   // A replication message ends with the first key that exceeds one of the next three limits.
   uint64_t max_body_bytes = 1 << 20;
   uint64_t max_body_dots = 1000;

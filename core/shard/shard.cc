@@ -87,6 +87,7 @@ struct Shard::Call final : LocalVnodes {
             s.outbox,
             s.vnodes.unflushed_vnodes,
             s.vnodes.hlc_upper_bound,
+            s.vnodes.journal,
             s.vnodes.active_fetches,
             s.vnodes.metrics,
             s.vnodes.background_limits,

@@ -31,6 +31,7 @@ struct ShardStats {
   uint64_t cache_misses = 0;
   uint64_t cache_bytes = 0;
   uint64_t keys_purged = 0;       // expired keys that were removed
+  uint64_t spilled_records = 0;   // log records that were moved from memory to rows on disk
   uint64_t omitted_contexts = 0;  // causal contexts too large to return to a client
   uint64_t commits = 0;
   DiskBacklog disk;  // for the whole node
@@ -41,6 +42,7 @@ struct ShardStats {
   uint64_t shed_requests = 0;       // rejected because of overload
   uint64_t deferred_retries = 0;    // postponed by the retry budget
   uint64_t dot_log_records = 0;     // mutations retained for repair; an upper bound
+  uint64_t journaled_records = 0;   // those of them that are held in memory
   uint64_t catching_up_vnodes = 0;  // fetching a backlog of missed mutations
 
   // ---- partition moves

@@ -8,6 +8,8 @@
 #include "core/base/fingerprint.h"
 #include "core/base/tick.h"
 #include "core/cluster/node_startup.h"
+#include "core/env/vnode_fault_points.h"
+#include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
 #include "core/vnode/state/stored_vnode.h"
 #include "proto/storage.pb.h"
@@ -36,6 +38,7 @@ void VnodeSet::reset(const StartupState& start_state) {
   active_fetches = 0;
   background_limits = {};
   hlc_upper_bound = vnode::HlcUpperBound();
+  journal = {};
   identity_.hlc_floor = {};
   identity_.node = start_state.node;
   identity_.incarnation = start_state.incarnation;
@@ -45,6 +48,11 @@ void VnodeSet::reset(const StartupState& start_state) {
 absl::Status VnodeSet::recover(Hlc hlc_bound, vnode::Turn& turn) {
   hlc_upper_bound = vnode::HlcUpperBound(hlc_bound);
   identity_.hlc_floor = hlc_bound;
+  // Shard 0 starts first. The previous process may have had another number of shards.
+  if (shard_ == 0) {
+    absl::Status replayed = vnode::replay_journals(turn.env.disk, turn.options.column_families);
+    if (!replayed.ok()) return replayed;
+  }
   ReadRequest request;
   request.begin = vnode::vnode_states_begin();
   request.end = vnode::vnode_states_end();
@@ -178,7 +186,7 @@ void VnodeSet::check_invariants(const vnode::Turn& turn) const {
     fetches += vnode.is_fetching_snapshot();
     VORDB_ASSERT(vnode.roles().epoch == turn.configuration.epoch,
                  "a vnode must derive its role from the latest configuration (C21)");
-    VORDB_ASSERT(!vnode.state().uncommitted.open_group().in_use ||
+    VORDB_ASSERT(!vnode.state().uncommitted.has_open_group() ||
                      std::count(unflushed_vnodes.begin(), unflushed_vnodes.end(), vnode.id()) != 0,
                  "every open batch must be committed at the end of the turn (D1)");
   });
@@ -188,6 +196,10 @@ void VnodeSet::check_invariants(const vnode::Turn& turn) const {
 void VnodeSet::tick(vnode::Turn& turn) {
   if (slow_assertions_enabled) check_invariants(turn);
   if (vnodes_.empty()) return;
+  journal.tick();
+  if (turn.env.buggify(VnodeFaultPoint::kCheckpointEarly) ||
+      journal.is_checkpoint_due(turn.env.knobs.vnode, turn.options.sync_interval_ms))
+    checkpoint(turn);
   bool needs_replacement = false;
   vnodes_.for_each([&](VnodeTable::Slot& vnode) {
     if (vnode->needs_poll()) vnode.edit().poll(turn);
@@ -212,6 +224,19 @@ void VnodeSet::tick(vnode::Turn& turn) {
   digest_sender_.send(vnodes_, shard_, identity_.node, turn);
 }
 
+// The rows that replace the previous segment are committed in the turn that erases it (D20).
+void VnodeSet::checkpoint(vnode::Turn& turn) {
+  vnodes_.for_each([&](VnodeTable::Slot& vnode) {
+    if (vnode->needs_checkpoint(journal.segment())) vnode.edit().checkpoint(turn);
+  });
+  journal.checkpoint();
+  if (!journal.has_writes()) return;
+  vnodes_.for_each([&](VnodeTable::Slot& vnode) {
+    if (unflushed_vnodes.empty() && vnode->state().durable.has_batch && !vnode->state().is_erased())
+      vnode.edit().request_flush(turn);
+  });
+}
+
 void VnodeSet::flush(vnode::Turn& turn) {
   const bool catch_up_ended = background_limits.catch_ups.take_wakeup();
   if (background_limits.fast_scans.take_wakeup() || catch_up_ended) {
@@ -219,6 +244,8 @@ void VnodeSet::flush(vnode::Turn& turn) {
       if (vnode->has_backlog()) vnode.edit().resume_backlog(turn);
     });
   }
+  if (journal.is_checkpoint_due(turn.env.knobs.vnode, turn.options.sync_interval_ms))
+    checkpoint(turn);
   for (const PlacementId id : unflushed_vnodes) {
     if (vnode::Vnode* vnode = find(id)) vnode->flush(turn);
   }
@@ -273,6 +300,7 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uin
                       uint64_t initial_lag_ms) const {
   stats.vnodes = uint32_t(vnodes_.size());
   stats.keys_purged = metrics.keys_purged;
+  stats.spilled_records = metrics.spilled_records;
   stats.scrub_ranges = metrics.scrub.matched_ranges;
   stats.scrub_entries = metrics.scrub.matched_entries;
   stats.scrub_differences = metrics.scrub.differences;
@@ -298,6 +326,7 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uin
     stats.catching_up_vnodes +=
         vnode.is_catching_up() || awaits_peers(vnode, stats.suspected_members);
     stats.dot_log_records += vnode.dot_log_records();
+    stats.journaled_records += vnode.state().journaled.records().size();
     stats.uncollected_entries += vnode.due_entries();
     stats.scrubbing_vnodes += vnode.is_scrubbing();
     if (roles.peers.empty()) return;

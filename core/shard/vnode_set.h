@@ -78,12 +78,14 @@ class VnodeSet {
   // Shard-wide state that vnodes access through vnode::Turn.
   std::vector<PlacementId> unflushed_vnodes;  // the vnodes that have changes for flush()
   vnode::HlcUpperBound hlc_upper_bound;       // a durable upper bound of the timestamps issued
-  uint32_t active_fetches = 0;                // vnodes that are receiving a snapshot
+  vnode::Journal journal;
+  uint32_t active_fetches = 0;  // vnodes that are receiving a snapshot
   vnode::VnodeMetrics metrics;
   vnode::BackgroundLimits background_limits;
 
  private:
   void check_invariants(const vnode::Turn& turn) const;
+  void checkpoint(vnode::Turn& turn);
   vnode::Vnode& add(PlacementId id, vnode::Turn& turn);
   // Replaces a vnode that has handed off and erased its data with a new, empty one.
   void replace_dropped(PlacementId id, vnode::Turn& turn);
@@ -106,7 +108,7 @@ class VnodeSet {
   DigestSender digest_sender_;
   PlacementId tick_cursor_;   // the vnode that was ticked last
   PlacementId sweep_cursor_;  // the vnode that was garbage-collected last
-  VORDB_FIELDS(VnodeSet, unflushed_vnodes, hlc_upper_bound, active_fetches, metrics,
+  VORDB_FIELDS(VnodeSet, unflushed_vnodes, hlc_upper_bound, journal, active_fetches, metrics,
                background_limits, shard_, identity_, boot_, vnodes_, last_generations_,
                vnodes_created_, tick_credit_, sweep_credit_, digest_wait_ms_, digest_sender_,
                tick_cursor_, sweep_cursor_)

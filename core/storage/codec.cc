@@ -124,6 +124,7 @@ VnodeClock clock_from_pb(const ReplicaClocks& from) {
 
 VersionVector vector_from_pb(const ReplicaClocks& from) {
   VersionVector vector;
+  vector.reserve(size_t(from.size()));
   for (const pb::ReplicaClock& r : from) vector.raise(from_pb(r.replica()), r.base());
   return vector;
 }
@@ -194,6 +195,17 @@ void write_id(uint32_t field, const ReplicaId& id, MessageWriter& out) {
   });
 }
 
+void append_checksum(std::string_view key, std::string& message) {
+  append_big_endian(message, checksum(key, message));
+}
+
+void write_dot(uint32_t field, const Dot& dot, MessageWriter& out) {
+  out.write_message(field, [&] {
+    out.write_uint64(2, dot.counter);
+    write_id(1, dot.replica, out);
+  });
+}
+
 void write_clock(const ReplicaId& id, uint64_t base, absl::Span<const VnodeClock::Range> above,
                  MessageWriter& out) {
   absl::InlinedVector<uint64_t, 2> singles, ranges;
@@ -246,10 +258,7 @@ void write_live(const LiveDot& live, MessageWriter& out) {
   out.write_uint64(4, payload.is_tombstone);
   out.write_bytes(3, payload.value);
   out.write_fixed64(2, payload.hlc.word);
-  out.write_message(1, [&] {
-    out.write_uint64(2, live.dot.counter);
-    write_id(1, live.dot.replica, out);
-  });
+  write_dot(1, live.dot, out);
 }
 
 void write_baseline(const crdt::Baseline& baseline, MessageWriter& out) {

@@ -32,9 +32,10 @@ void to_pb(const crdt::Entry& from, pb::Entry* to);
 // Returns InvalidArgument if live dots are unsorted, duplicated or have counter 0.
 absl::Status from_pb(const pb::Entry& from, crdt::Entry* to);
 
-// write_id() writes a ReplicaId as field number `field`. write_clock() writes the fields of a
-// ReplicaClock.
+// write_id() and write_dot() write a ReplicaId or Dot as field number `field`. write_clock() writes
+// the fields of a ReplicaClock.
 void write_id(uint32_t field, const crdt::ReplicaId& id, MessageWriter& out);
+void write_dot(uint32_t field, const crdt::Dot& dot, MessageWriter& out);
 void write_clock(const crdt::ReplicaId& id, uint64_t base,
                  absl::Span<const crdt::VnodeClock::Range> above, MessageWriter& out);
 
@@ -44,6 +45,8 @@ void write_clock(const crdt::ReplicaId& id, uint64_t base,
 // such as a value returned for the wrong key.
 
 std::string encode_record(std::string_view key, const google::protobuf::MessageLite& message);
+// Turns an encoded message into a record.
+void append_checksum(std::string_view key, std::string& message);
 // Returns DataLoss on a checksum mismatch or if the message cannot be parsed.
 absl::Status decode_record(std::string_view key, std::string_view value,
                            google::protobuf::MessageLite* message);

@@ -10,6 +10,7 @@ namespace {
 constexpr char kStatePrefix = 's';
 constexpr size_t kStateBytes = 1 + 1 + 2;
 constexpr char kHlcUpperBoundPrefix = 'h';
+constexpr char kJournalPrefix = 'j';
 
 std::string state_prefix() { return std::string(1, kStatePrefix); }
 
@@ -56,6 +57,22 @@ std::string hlc_upper_bound_key(uint16_t shard) {
   std::string key = hlc_upper_bounds_begin();
   append_big_endian(key, shard);
   return key;
+}
+
+std::string journals_begin() { return std::string(1, kJournalPrefix); }
+std::string journals_end() { return prefix_end(journals_begin()); }
+std::string journal_key(uint16_t shard, uint64_t sequence) {
+  std::string key = journals_begin();
+  append_big_endian(key, shard);
+  append_big_endian(key, sequence);
+  return key;
+}
+
+bool parse_journal_key(std::string_view key, uint16_t* shard, uint64_t* sequence) {
+  if (key.size() != 1 + sizeof *shard + sizeof *sequence || key[0] != kJournalPrefix) return false;
+  *shard = read_big_endian<uint16_t>(key.substr(1));
+  *sequence = read_big_endian<uint64_t>(key.substr(1 + sizeof *shard));
+  return true;
 }
 
 std::string table_begin(PlacementId id, Table table) {

@@ -13,6 +13,7 @@
 #include "core/base/ids.h"
 #include "core/crdt/dot.h"
 #include "core/crdt/hlc.h"
+#include "core/env/batch.h"
 
 namespace vordb::vnode {
 
@@ -45,6 +46,16 @@ std::string vnode_states_end();
 std::string hlc_upper_bound_key(uint16_t shard);
 std::string hlc_upper_bounds_begin();
 std::string hlc_upper_bounds_end();
+std::string journal_key(uint16_t shard, uint64_t sequence);
+bool parse_journal_key(std::string_view key, uint16_t* shard, uint64_t* sequence);
+std::string journals_begin();
+std::string journals_end();
+
+// The column family of a vnode's tables. Family 0 holds metadata, and the partitions are spread
+// over the others.
+inline Family data_family(PlacementId id, uint16_t column_families) {
+  return Family(1 + id.partition % column_families);
+}
 
 // The bounds of the half-open key range of one table of a vnode. table_begin() is also the prefix
 // of its keys.

@@ -26,11 +26,11 @@ void Dispatcher::finish_event() {
 
 // Components only queue the tasks that they start, which keeps the calls between them acyclic.
 void Dispatcher::run_queued_tasks() {
-  while (vnode.tasks.has_runnable_tasks() || features_.replication.has_queued_tasks()) {
+  do {
     while (Box<KeyTask> task = vnode.tasks.next_key_task())
       run_key_tasks(*task, /*read_result=*/nullptr);
-    delta_sender().run_queued_tasks();
-  }
+    if (features_.replication.has_queued_tasks()) delta_sender().run_queued_tasks();
+  } while (vnode.tasks.has_runnable_tasks());
 }
 
 void Dispatcher::on_mutation(KeyMutation&& mutation) {
@@ -109,6 +109,11 @@ void Dispatcher::on_durable(CommitGroup& group) {
     snapshot_receiver().advance();
     handoff().advance();
   }
+  if (group.is_spill) scrubber().compare_if_due();
+  for (const std::string& encoded : group.deferred_messages) {
+    pb::PeerMessage message;
+    if (message.ParseFromString(encoded)) on_peer_message(message);
+  }
   if (group.resumes_scans) collector().continue_fast_scans();
   for (KeyTask& task : group.next_tasks) vnode.tasks.start(std::move(task));
   for (KeyTask& task : group.suspended_tasks) run_key_tasks(task, /*read_result=*/nullptr);
@@ -134,7 +139,12 @@ void Dispatcher::on_peer_message(const pb::PeerMessage& message) {
     return;
   }
   if (!StabilityTracker(*this).admit_sender(from)) return;
-  if (message.has_announcement()) {
+  // These requests open a disk snapshot, from which they read the clock and the log (D20).
+  const bool reads_log = message.has_scrub_request() ||
+                         (message.has_snapshot_pull() && message.snapshot_pull().part() == 0);
+  if (reads_log && !GroupCommitter(*this).require_log_rows()) {
+    vnode.uncommitted.newest_group()->deferred_messages.push_back(message.SerializeAsString());
+  } else if (message.has_announcement()) {
     on_announcement(message, from);
   } else if (message.has_snapshot_pull()) {
     snapshot_sender().handle_request(message.snapshot_pull(), from.node);
@@ -180,23 +190,22 @@ void Dispatcher::on_announcement(const pb::PeerMessage& message, const crdt::Rep
   if (!vnode.status.is_activated) handoff().try_activate(update->view);
   if (message.announcement().catch_up() && vnode.status.is_activated)
     gossip().begin_requested_round(from.node);
-  on_peer_update(from.node, update->is_first, update->active_replicas);
+  on_peer_update(from.node, *update);
 }
 
 void Dispatcher::on_heartbeat(NodeNumber from, const VnodeHeartbeat& digest, uint64_t epoch) {
-  if (announcer().try_apply_heartbeat(from, digest, epoch))
-    on_peer_update(from, /*is_first=*/false, /*active_replicas=*/{});
+  if (announcer().try_apply_heartbeat(from, digest, epoch)) on_peer_update(from, /*update=*/{});
 }
 
-void Dispatcher::on_peer_update(NodeNumber from, bool is_first,
-                                const std::vector<crdt::ReplicaId>& active_replicas) {
+void Dispatcher::on_peer_update(NodeNumber from, const Announcer::PeerUpdate& update) {
   if (!vnode.status.is_activated) return;
   delta_sender().record_convergence();
-  gossip().maybe_begin_round(from, active_replicas);
+  // A busy peer's gaps are usually merges in progress. It requests those that remain (D18).
+  if (!update.is_merging) gossip().maybe_begin_round(from, update.active_replicas);
   // Sealing closes the gaps that lost mutations left in the vnode clock (D9), which makes the
   // causality metadata of more entries redundant (D6).
   if (StabilityTracker(*this).try_seal_retired_replicas()) collector().begin_strips();
-  catch_up().maybe_queue(from, is_first);
+  catch_up().maybe_queue(from, update.is_first);
   catch_up().advance();
   StabilityTracker(*this).update_stable_time();
   handoff().advance();
@@ -217,6 +226,9 @@ void Dispatcher::on_configuration_change() {
 void Dispatcher::tick() {
   if (vnode.is_erased() || turn.env.buggify(VnodeFaultPoint::kSkipTick)) return;
   collector().continue_scans();
+  // Spreads the work of the next checkpoint over a sync interval.
+  if (turn.journal.is_checkpoint_near(turn.env.knobs.vnode, turn.options.sync_interval_ms))
+    GroupCommitter(*this).checkpoint();
   if (vnode.is_sole_owner()) return;
   GroupCommitter(*this).renew_upper_bound();
   announcer().tick();

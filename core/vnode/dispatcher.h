@@ -96,10 +96,9 @@ class Dispatcher : Component {
 
   void on_announcement(const pb::PeerMessage& message, const crdt::ReplicaId& from);
   void on_updates(const pb::PeerMessage& message, const crdt::ReplicaId& from);
-  // Runs the work that depends on a peer's state. The last two arguments are those of
-  // Announcer::PeerUpdate, and only guide the repair of missing mutations.
-  void on_peer_update(NodeNumber from, bool is_first,
-                      const std::vector<crdt::ReplicaId>& active_replicas);
+  // Runs the work that depends on a peer's state. `update` only guides the repair of missing
+  // mutations.
+  void on_peer_update(NodeNumber from, const Announcer::PeerUpdate& update);
 
   FeatureStates& features_;
 };

@@ -137,6 +137,8 @@ void Handoff::maybe_drop() {
   group.erases_vnode = true;
   vnode.lifecycle.begin_drop();
   erase_all(group.batch);
+  turn.journal.add_drop(vnode.id);
+  vnode.journaled = {};
 }
 
 void Handoff::erase_all(Batch& batch) const {

@@ -38,7 +38,7 @@ ReadResult Recovery::read_table(Table table) const {
 
 absl::Status Recovery::recover_log() {
   const ReadResult rows = read_table(Table::kPurges);
-  vnode.log.recover(rows.records.size());
+  vnode.log.recover(rows.records.size(), vnode.clock);
   return rows.status;
 }
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/base/prefetch.h"
 #include "core/storage/codec.h"
 #include "core/vnode/common/group_committer.h"
 #include "core/vnode/recovery.h"
@@ -16,6 +17,8 @@ absl::Status Vnode::recover(const StoredVnode& stored, Turn& turn) {
 
 template <typename Handle>
 void Vnode::run_event(Turn& turn, Handle&& handle) {
+  // Consecutive events belong to different vnodes, whose state exceeds the CPU's inner caches.
+  prefetch_object(state_);
   Dispatcher events = dispatcher(turn);
   handle(events);
   events.finish_event();
@@ -120,6 +123,8 @@ uint64_t Vnode::dot_log_records() const {
   return state_.durable.clock_without_voids().count_missing(
       crdt::VnodeClock(state_.log.trimmed_through()));
 }
+
+void Vnode::checkpoint(Turn& turn) { GroupCommitter({state_, turn}).checkpoint(); }
 
 void Vnode::flush(Turn& turn) { GroupCommitter({state_, turn}).flush(); }
 

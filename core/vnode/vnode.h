@@ -1,5 +1,5 @@
 // A vnode (virtual node) stores one node's replica of a partition. It applies mutations, serves
-// reads, replicates and collects garbage according to rules D1 to D19 of
+// reads, replicates and collects garbage according to rules D1 to D20 of
 // docs/internals/replication.md. Buckets with different replication factors use separate vnodes, so
 // a vnode is identified by a *placement*: a partition and a replication factor. The nodes that
 // store a placement are its *owners*. Each owner regularly sends the others an *announcement*,
@@ -100,6 +100,14 @@ class Vnode {
   // mutations, or a garbage collection scan that has fallen behind.
   void resume_backlog(Turn& turn);
   bool has_backlog() const { return is_catching_up() || features_.gc.has_backlog(); }
+  // Makes the previous segment of the shard's journal unnecessary. Call before flush().
+  void checkpoint(Turn& turn);
+  bool needs_checkpoint(uint64_t segment) const {
+    return state_.journaled.has_records_before(segment) ||
+           state_.journaled.has_stale_clock_before(segment);
+  }
+  // Has flush() commit a batch even if the vnode has no changes, to carry the journal's writes.
+  void request_flush(Turn& turn) { Component(state_, turn).open_group(); }
   // Submits the current write batch to the disk. Called at the end of the event loop iteration.
   void flush(Turn& turn);
 

@@ -401,6 +401,7 @@ TEST_CASE("samples: on-disk records and their keys") {
   check_record("disk/clock_row", vnode::clock_row_key(id, replica), filled<pb::ReplicaClock>());
   check_record("disk/hlc_upper_bound", vnode::hlc_upper_bound_key(2),
                filled<pb::HlcUpperBoundRecord>());
+  check_record("disk/journal", vnode::journal_key(2, 7), filled<pb::JournalRecord>());
   for (const char table : std::string("edtpxga")) {
     std::string name;
     const std::unique_ptr<AnyMessage> example = record_in(Table(table), &name);

@@ -29,6 +29,9 @@ constexpr StatMetric kStatMetrics[] = {
      "Key cache misses, including lookups by writes.", MetricType::Counter},
     {&ShardStats::cache_bytes, "vordb_cache_bytes",
      "Bytes in the in-memory key caches of all shards.", MetricType::Gauge},
+    {&ShardStats::spilled_records, "vordb_dot_log_spilled_records_total",
+     "Replication log records that were moved from memory to disk, because a peer lagged or needed "
+     "a repair."},
     {&ShardStats::keys_purged, "vordb_keys_purged_total",
      "Expired keys, register tombstones and reset counter entries that were removed.",
      MetricType::Counter},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/big_endian.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/config/ring.h"
 #include "core/storage/codec.h"
@@ -11,6 +12,7 @@
 #include "core/types/redis/testing/redis_test_support.h"
 #include "core/vnode/state/stored_vnode.h"
 #include "proto/storage.pb.h"
+#include "sim/machine/journal_reader.h"
 #include "sim/machine/trace.h"
 
 namespace vordb::sim {
@@ -29,6 +31,21 @@ bool parse_prefix(std::string_view key, PlacementId* id, vnode::Table* table) {
   id->partition = uint16_t(uint8_t(key[1]) << 8 | uint8_t(key[2]));
   *table = vnode::Table(key[3]);
   return true;
+}
+
+// Returns the earliest time in the garbage collection queue, by the record key of the entry.
+std::map<std::string, Hlc> earliest_queue_rows(const SimDiskImage& disk, Family family) {
+  std::map<std::string, Hlc> rows;
+  for (const SimRecordStore::RecordPtr& record : disk.records().family(family)) {
+    PlacementId id;
+    vnode::Table table;
+    if (!parse_prefix(record->key, &id, &table) || table != vnode::Table::kGcQueue) continue;
+    const std::string_view name = std::string_view(record->key).substr(vnode::kTablePrefixBytes);
+    rows.try_emplace(
+        vnode::record_key(id, vnode::Table::kEntries, name.substr(vnode::kDueTimeBytes)),
+        Hlc{read_big_endian<uint64_t>(name)});
+  }
+  return rows;
 }
 
 }  // namespace
@@ -66,7 +83,15 @@ void DiskOracle::check_states(uint32_t node, const SimDiskImage& disk) {
       found.erase(at);
     }
   }
-  for (auto& [id, stored] : found) check_clock(node, id, std::move(stored));
+  auto journaled = journaled_dots(disk);
+  for (auto& [id, stored] : found) {
+    if (!journaled) {
+      vnodes_[{node, id}].is_clock_stale = true;
+      continue;
+    }
+    stored.clock.join((*journaled)[id]);
+    check_clock(node, id, std::move(stored));
+  }
 }
 
 void DiskOracle::check_clock(uint32_t node, PlacementId id, vnode::StoredVnode stored) {
@@ -114,6 +139,7 @@ void DiskOracle::check_redis_keys(uint32_t node, const SimDiskImage& disk) {
   for (Family family = kMetaFamily + 1; family < disk.records().family_count(); ++family) {
     // By the prefix of their record keys. Null if a record of the key is corrupt.
     std::map<std::string_view, std::optional<KeyState>> keys;
+    const std::map<std::string, Hlc> queued = earliest_queue_rows(disk, family);
     for (const SimRecordStore::RecordPtr& record : disk.records().family(family)) {
       const std::string_view key = record->key;
       vnode::EntryName name;
@@ -138,10 +164,9 @@ void DiskOracle::check_redis_keys(uint32_t node, const SimDiskImage& disk) {
       parse_prefix(prefix, &id, &table);
       const std::string name(prefix.substr(vnode::kTablePrefixBytes));
       if (const std::optional<Hlc> due = redis::KeyView(*state, 0).due_time(); due) {
-        const std::string row =
-            vnode::gc_queue_name(*due, name + std::string(crdt::kSummarySubkey));
-        if (!disk.records().find(family, vnode::record_key(id, vnode::Table::kGcQueue, row)))
-          problem = "it has garbage, but no row in the GC queue";
+        const auto row = queued.find(std::string(prefix) + std::string(crdt::kSummarySubkey));
+        if (row == queued.end() || row->second > *due)
+          problem = "it has garbage, but no timely row in the GC queue";
       }
       if (problem.empty()) continue;
       findings_->record_violation(Property::kRedisSummaries,

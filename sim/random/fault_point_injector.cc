@@ -50,6 +50,7 @@ constexpr const char* kVnodeFaultPoints[] = {
     "single_record_snapshot_part",
     "delay_sweep",
     "single_record_sweep_page",
+    "checkpoint_early",
     "delay_log_trim",
     "keep_log_record",
     "keep_stored_result",

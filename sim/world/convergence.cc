@@ -10,6 +10,7 @@
 #include "core/storage/record_keys.h"
 #include "core/vnode/state/stored_vnode.h"
 #include "proto/storage.pb.h"
+#include "sim/machine/journal_reader.h"
 
 namespace vordb::sim {
 
@@ -42,6 +43,7 @@ crdt::VnodeClock clock_of(const SimDiskImage& disk, PlacementId id) {
        ++at) {
     if (!stored.add_record(id, {(*at)->key, (*at)->value}).ok()) return {};
   }
+  if (auto journaled = journaled_dots(disk)) stored.clock.join((*journaled)[id]);
   return stored.record.dropped() ? crdt::VnodeClock{} : stored.clock;
 }
 

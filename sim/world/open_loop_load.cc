@@ -29,6 +29,7 @@ uint64_t count_log_records(const SimNode& node) {
     for (const auto& record : records.family(family))
       count += record->key[vnode::kTablePrefixBytes - 1] == char(vnode::Table::kDots);
   }
+  for (const Shard& shard : node.shards()) count += shard.stats(/*now_ms=*/0).journaled_records;
   return count;
 }
 

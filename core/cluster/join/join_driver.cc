@@ -176,6 +176,7 @@ void JoinDriver::store_admission(std::shared_ptr<const Configuration> admission,
   }
   batch.erase_range(kMetaFamily, vnode::vnode_states_begin(), vnode::vnode_states_end());
   batch.erase_range(kMetaFamily, vnode::hlc_upper_bounds_begin(), vnode::hlc_upper_bounds_end());
+  batch.erase_range(kMetaFamily, vnode::journals_begin(), vnode::journals_end());
   batch.erase(kMetaFamily, vnode::acceptor_record_key());
   batch.erase(kMetaFamily, vnode::corruption_record_key());
   pb::NodeRecord record = ctx.node_record();

@@ -104,6 +104,9 @@ void ChangeWriter::write_entry(const KeyTask& task, const types::DataType& type,
 void ChangeWriter::move_gc_queue_row(const std::string& name, std::optional<Hlc> before,
                                      std::optional<Hlc> after) {
   if (before == after) return;
+  // A renewal of a TTL keeps its row, which the sweep moves when it becomes due. A key that is
+  // renewed with every write then costs one row per TTL period instead of two per write.
+  if (before && after && *before<*after&& * before> vnode.time.last()) return;
   const auto row = [&](Hlc due) {
     return record_key(vnode.id, Table::kGcQueue, gc_queue_name(due, name));
   };
@@ -157,19 +160,36 @@ void ChangeWriter::add_remote_dot(const Dot& dot) {
 void ChangeWriter::add_noop_dot(const Dot& dot) {
   if (vnode.clock.contains(dot)) return;
   add_remote_dot(dot);
-  vnode.log.write_void(dot, column_family(), open_group());
+  --open_group().unlogged_dots;
+  vnode.log.write_void(dot, column_family(), open_group().batch);
 }
 
 void ChangeWriter::write_log(const KeyTask& task, const LoggedDot& logged_dot) {
   CommitGroup& group = open_group();
-  vnode.log.write(task.bucket, task.key, logged_dot, column_family(), group);
-  const Bucket* bucket = turn.configuration.bucket(task.bucket);
-  // Tasks on keys that can expire search the log, so has_uncommitted_log() must find this record.
-  if (!bucket || !(bucket->has_expiry_entries() || bucket->is_redis())) return;
+  --group.unlogged_dots;
+  std::string encoded = encode_dot_record(task.bucket, task.key, logged_dot);
   const bool affects_data =
       std::any_of(logged_dot.subkeys.begin(), logged_dot.subkeys.end(),
                   [](const auto& subkey) { return subkey != crdt::meta_subkey(); });
+  // Every write of a key that can expire searches for its purges, which only the rows support.
+  if (vnode.journaled.is_enabled() && !logged_dot.is_purge &&
+      encoded.size() <= turn.env.knobs.vnode.max_journaled_bytes) {
+    ++group.journaled_dots;
+    turn.journal.add(vnode.id, logged_dot.dot, encoded);
+    return vnode.journaled.add(
+        {logged_dot.dot, turn.journal.segment(), task.hash, affects_data, std::move(encoded)});
+  }
+  vnode.log.write(task.bucket, task.key, logged_dot, std::move(encoded), column_family(),
+                  group.batch);
+  const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  // Tasks on keys that can expire search the log, so has_uncommitted_log() must find this record.
+  if (!bucket || !(bucket->has_expiry_entries() || bucket->is_redis())) return;
   group.logged_keys.push_back({task.bucket, task.key, affects_data, logged_dot.is_purge});
+}
+
+bool ChangeWriter::has_log_in_memory(const KeyTask& task) {
+  return vnode.journaled.has_data_of(task.hash) ||
+         has_uncommitted_log(task, &LoggedKey::affects_data);
 }
 
 bool ChangeWriter::has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const {

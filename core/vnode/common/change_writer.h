@@ -44,14 +44,17 @@ class ChangeWriter : Component {
   void add_noop_dot(const crdt::Dot& dot);
   // Writes the log record of a local or remote dot.
   void write_log(const KeyTask& task, const LoggedDot& logged_dot);
-  // Whether an uncommitted write batch has a log record for the task's key with `flag` set.
+  // Whether an uncommitted write batch has log rows for the task's key with `flag` set.
   // Always false unless the bucket has expiry entries or is a Redis database.
   bool has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const;
+  // Whether the log has a mutation of the key's data that a read of the disk could miss.
+  bool has_log_in_memory(const KeyTask& task);
 
  private:
   void write_entry(const KeyTask& task, const types::DataType& type,
                    const types::EntryChange& change, const SharedEntry& entry);
-  // Reschedules an entry in the garbage collection queue. A time of nullopt means "not queued".
+  // Reschedules an entry in the garbage collection queue, so that it has a row at or before the
+  // time `after`. A time of nullopt means "not queued".
   void move_gc_queue_row(const std::string& name, std::optional<Hlc> before,
                          std::optional<Hlc> after);
   // Records that the vnode has data of the bucket, so that it is erased if the bucket is dropped.

@@ -10,9 +10,8 @@
 
 namespace vordb::vnode {
 
-// Family 0 holds metadata. The partitions are spread over the others.
 Family Component::column_family() const {
-  return Family(1 + vnode.id.partition % turn.options.column_families);
+  return data_family(vnode.id, turn.options.column_families);
 }
 
 ReadRequest Component::table_read(Table table) const {
@@ -69,9 +68,8 @@ void Component::check_corruption(const absl::Status& status) {
 }
 
 CommitGroup& Component::open_group() {
-  CommitGroup& group = vnode.uncommitted.open_group();
-  if (!std::exchange(group.in_use, true)) turn.vnodes_to_flush.push_back(vnode.id);
-  return group;
+  if (!vnode.uncommitted.has_open_group()) turn.vnodes_to_flush.push_back(vnode.id);
+  return vnode.uncommitted.open_group();
 }
 
 ReplicaStatus& Component::mutable_status() {

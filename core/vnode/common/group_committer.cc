@@ -15,12 +15,13 @@
 namespace vordb::vnode {
 
 void GroupCommitter::flush() {
+  if (!vnode.uncommitted.has_open_group()) return;
   CommitGroup& group = vnode.uncommitted.open_group();
-  if (!group.in_use) return;
   const Instant now = turn.env.clock.now();
   // The HLC restarts above this bound, so it must cover the batch's timestamps (D2).
   group.hlc_upper_bound =
       turn.hlc_upper_bound.raise(vnode.time.last(), vnode.time.at(now), now, turn.env.knobs.vnode);
+  if (turn.journal.has_writes()) turn.journal.flush(turn.shard, group.batch);
   if (group.hlc_upper_bound || group.batch.empty()) {
     put_hlc_upper_bound(turn.shard, turn.hlc_upper_bound.written_bound(), &group.batch);
   }
@@ -38,7 +39,7 @@ void GroupCommitter::flush() {
   group.unstripped_contexts = vnode.unstripped_entries.highest_counters();
   group.highest_hlc = vnode.time.last();
   VORDB_ASSERT(group.unlogged_dots == 0, "a batch must log every dot that it settles (D15)");
-  if (!vnode.is_sole_owner()) {
+  if (!group.deltas.empty() && group.changes.size() > 1) {
     // A delta must carry each entry as of the end of the batch, because its clock base covers every
     // dot of the batch.
     for (Change& change : group.changes) {
@@ -53,18 +54,47 @@ void GroupCommitter::flush() {
 }
 
 void GroupCommitter::put_clock(CommitGroup& group) {
+  const bool is_journaled = group.journaled_dots == group.dots.size() &&
+                            group.sealed_bases.empty() && group.snapshot_clock.empty();
+  if (is_journaled && !group.stores_clock) return;
   // A sole owner stores its counter ahead of its dots, so that most batches need not rewrite it.
   const uint64_t lead = vnode.is_sole_owner() ? turn.env.knobs.vnode.own_clock_lead : 0;
   const uint64_t newest = vnode.clock.highest_of(vnode.self);
   if (const auto own = vnode.uncommitted.own_clock_row().counter_to_write(newest, lead))
     put_clock_row(vnode.id, {vnode.self, *own, {}}, &group.batch);
-  put_clock_rows(vnode.id, vnode.clock, group, vnode.self, &group.batch);
+  put_clock_rows(vnode.id, vnode.clock, group, vnode.journaled.stale_clock_rows(), vnode.self,
+                 &group.batch);
+  vnode.journaled.clear_stale_clock_rows();
 }
 
-// A peer would request the preallocated dots. Opening a group suffices to run put_clock().
+bool GroupCommitter::require_log_rows() {
+  spill();
+  return vnode.journaled.are_rows_complete();
+}
+
+void GroupCommitter::spill() {
+  if (!vnode.journaled.suspend(vnode.clock.base())) return;
+  CommitGroup& group = open_group();
+  group.is_spill = group.stores_clock = true;
+  turn.metrics.spilled_records += vnode.journaled.records().size();
+  for (const JournaledDots::Record& record : vnode.journaled.records()) {
+    const bool is_valid =
+        vnode.log.write_encoded(record.dot, record.encoded, column_family(), group.batch);
+    VORDB_ASSERT(is_valid, "a locally encoded log record must parse");
+  }
+}
+
+void GroupCommitter::checkpoint() {
+  const uint64_t segment = turn.journal.segment();
+  if (vnode.journaled.has_records_before(segment)) vnode.trim_log_in_memory(turn.configuration);
+  if (vnode.journaled.has_records_before(segment)) spill();
+  if (vnode.journaled.has_stale_clock_before(segment)) open_group().stores_clock = true;
+}
+
+// A peer would request the preallocated dots.
 void GroupCommitter::end_sole_ownership() {
   const bool exact = vnode.uncommitted.own_clock_row().is_exact(vnode.clock.highest_of(vnode.self));
-  if (!vnode.is_sole_owner() && !exact) open_group();
+  if (!vnode.is_sole_owner() && !exact) open_group().stores_clock = true;
 }
 
 void GroupCommitter::renew_upper_bound() {
@@ -101,6 +131,7 @@ void GroupCommitter::record_durable(const CommitGroup& group) {
       vnode.time.last_announced() < group.lowest_hlc || group.lowest_hlc.word == Hlc::kMaxWord,
       "a timestamp must not be announced before all mutations up to it are durable");
   vnode.durable.advance(group);
+  if (group.is_spill) vnode.journaled.end_spill();
   turn.background_limits.expansions.release(group.expanded_bytes);
   if (group.hlc_upper_bound) turn.hlc_upper_bound.mark_durable(*group.hlc_upper_bound);
   for (const Change& change : group.changes) {

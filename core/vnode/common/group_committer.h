@@ -21,6 +21,11 @@ class GroupCommitter : Component {
   // After a configuration change that gives the vnode its first peer, replaces the preallocated
   // mutation counter on disk with the exact one (state/own_clock_row.h).
   void end_sole_ownership();
+  // Returns true if a disk snapshot that is opened now has the whole log and clock as rows. If not,
+  // a batch that writes them is in progress, and the caller must wait for it (D20).
+  [[nodiscard]] bool require_log_rows();
+  // Writes the rows that make the previous segment of the journal unnecessary for this vnode.
+  void checkpoint();
   // Erases the data of dropped buckets with the next batch.
   void erase_dropped_buckets();
   // Advances the durable state and the cache after the oldest group in flight has become durable.
@@ -29,6 +34,8 @@ class GroupCommitter : Component {
   void finish_erase();
 
  private:
+  // Stops using the journal, and writes the records that only the journal has as rows.
+  void spill();
   // Writes the changed rows of the vnode clock, one per replica ID.
   void put_clock(CommitGroup& group);
 };

@@ -151,7 +151,11 @@ void RedisLoader::begin_header(const Target& target) {
     load.fetches.push_back({std::string(crdt::kSummarySubkey)});
     return;
   }
-  if (load.selection.is_blind_write && uncommitted.empty() && !cached->find(crdt::kSummarySubkey)) {
+  // A string that expires is loaded, so that the write can keep its garbage collection queue row.
+  const crdt::Entry* string = cached->find(crdt::kStringSubkey);
+  const bool expires = string && !string->live.empty() && string->live.back().payload.expires_at_ms;
+  if (load.selection.is_blind_write && uncommitted.empty() && !expires &&
+      !cached->find(crdt::kSummarySubkey)) {
     load.stage = RedisLoad::Stage::kDone;
     return;
   }

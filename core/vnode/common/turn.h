@@ -15,6 +15,7 @@
 #include "core/env/env.h"
 #include "core/vnode/state/background_limits.h"
 #include "core/vnode/state/hlc_upper_bound.h"
+#include "core/vnode/state/journal.h"
 #include "core/vnode/state/key_cache.h"
 #include "core/vnode/state/metrics.h"
 
@@ -29,6 +30,7 @@ struct Turn {
   std::vector<Envelope>& outbox;              // messages to other actors
   std::vector<PlacementId>& vnodes_to_flush;  // vnodes with a write batch to commit
   HlcUpperBound& hlc_upper_bound;             // persisted bound on the shard's timestamps
+  Journal& journal;                           // stores the dots of this turn
   uint32_t& incoming_snapshots;               // full copies being received on this shard
   VnodeMetrics& metrics;
   BackgroundLimits& background_limits;

@@ -15,6 +15,7 @@
 #include "core/storage/codec.h"
 #include "core/vnode/common/change_writer.h"
 #include "core/vnode/common/key_loader.h"
+#include "core/vnode/gc/sweeper.h"
 #include "proto/storage.pb.h"
 
 namespace vordb::vnode {
@@ -46,7 +47,9 @@ void GarbageCollector::begin_scan(ScanTask::Kind kind) {
 }
 
 void GarbageCollector::begin_log_trim() {
-  if (!turn.env.buggify(VnodeFaultPoint::kDelayLogTrim)) begin_scan(ScanTask::Kind::kDotLog);
+  if (turn.env.buggify(VnodeFaultPoint::kDelayLogTrim)) return;
+  begin_scan(ScanTask::Kind::kDotLog);
+  vnode.journaled.maybe_resume(vnode.log.trimmed_through());
 }
 
 void GarbageCollector::continue_scans() {
@@ -71,11 +74,11 @@ void GarbageCollector::continue_fast_scans() {
   }
 }
 
-// A dot that all other current and future owners have reported will never be requested again (D15).
-// Returns the end of the first range of such dots that is still in the log.
-std::optional<Dot> GarbageCollector::next_trim_target() const {
-  const crdt::VersionVector acknowledged = vnode.peers.acknowledged_base(
-      vnode.durable.clock.base(), vnode.roles.receivers, vnode.peer_context(turn.configuration));
+// Returns the end of the first range of dots that every owner has and that may still have rows.
+std::optional<Dot> GarbageCollector::next_trim_target() {
+  const crdt::VersionVector acknowledged = vnode.trim_log_in_memory(turn.configuration);
+  // The scan would pass over the rows that are not durable yet, and never return to them.
+  if (vnode.journaled.is_spilling()) return std::nullopt;
   for (const auto& [replica, counter] : acknowledged.components()) {
     if (!vnode.log.trimmed_through().covers(Dot{replica, counter})) return Dot{replica, counter};
   }
@@ -164,10 +167,8 @@ void GarbageCollector::start_sweeps(const ReadResult& result) {
       open_group().batch.erase(column_family(), row.key);
       continue;
     }
-    KeyTask task = KeyTask::of(entry.bucket, entry.key);
-    task.action =
-        SweepTask{std::string(entry.subkey), Hlc{read_big_endian<uint64_t>(name)}, std::nullopt};
-    vnode.tasks.start(std::move(task));
+    vnode.tasks.start(Sweeper::make_task(entry.bucket, entry.key, entry.subkey,
+                                         Hlc{read_big_endian<uint64_t>(name)}));
   }
   if (!result.more) return;
   // Entries newer than the stable time cannot be deleted yet, so a fast scan would not help.

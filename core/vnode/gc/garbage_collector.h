@@ -62,7 +62,7 @@ class GarbageCollector : Component {
  private:
   void scan(ScanTask::Kind kind, uint64_t records);
   void process_page(const ScanTask& task, const ReadResult& result);
-  std::optional<crdt::Dot> next_trim_target() const;
+  std::optional<crdt::Dot> next_trim_target();
   void end_scan(ScanTask::Kind kind);
   void start_sweeps(const ReadResult& result);
   void start_strips(const std::vector<std::string>& names);

@@ -30,6 +30,8 @@ void add_many(VnodeHarness& harness, uint32_t node) {
 
 // Erases the first `count` records of the node's dot log, in dot order.
 void erase_first_dots(VnodeHarness& harness, uint32_t node, int count) {
+  for (int i = 0; i < 2; ++i) harness.checkpoint(node);  // turns the records into rows
+  harness.run_until_idle(node);
   const std::string begin = table_begin(harness.vnode(node).id(), Table::kDots);
   auto& records = harness.disk(node).records();
   auto it = records.lower_bound({1, begin});  // column family 1 holds the data

@@ -29,9 +29,8 @@ TaskStatus Sweeper::sweep(KeyTask& task, ReadResult* read_result) {
   const crdt::Entry& entry = types::entry_or_empty(task.load.state, sweep.subkey);
   if (names_header(sweep)) {
     sweep_header(task, type);
-  } else if (type.due_time(sweep.subkey, entry) != sweep.due_time) {
-    // The row is stale. If the entry still has a due time, it has another row.
-    erase_queue_row(task);
+  } else if (const auto due_time = type.due_time(sweep.subkey, entry); due_time != sweep.due_time) {
+    move_queue_row(task, due_time);
   } else if (sweep.subkey == crdt::meta_subkey()) {
     return purge_collection(task, *bucket);
   } else {
@@ -48,7 +47,7 @@ void Sweeper::plan(KeyTask& task, const Bucket* bucket) {
     return KeyLoader(*this).plan(task, type.plan_replace({sweep.subkey}));
   KeyLoader(*this).plan(task, type.plan_purge(sweep.resume_after_subkey));
   // Searches the log for changes of the key's data, which some owner may still lack.
-  if (!vnode.is_sole_owner()) task.load.probes = vnode.log.data_ranges(task.bucket, task.key);
+  if (!vnode.is_sole_owner()) search_log(task, vnode.log.data_ranges(task.bucket, task.key));
 }
 
 // Loads members only if this owner may purge them. Also searches the log for may_drop_header().
@@ -60,12 +59,15 @@ void Sweeper::plan_header(KeyTask& task, const types::DataType& type) {
   if (vnode.is_sole_owner()) {
     task.load.is_log_checked = true;
   } else if (!sweep.resume_after_subkey && sweep.due_time < vnode.stable_time.local) {
-    // A batch that is in flight now may become durable after the probe has read the disk.
     task.load.is_log_checked = true;
-    task.load.has_log_record =
-        ChangeWriter(*this).has_uncommitted_log(task, &LoggedKey::affects_data);
-    task.load.probes.push_back(vnode.log.key_range(task.bucket, task.key));
+    search_log(task, {vnode.log.key_range(task.bucket, task.key)});
   }
+}
+
+// Memory is searched first, because its records may become rows after a probe has read the disk.
+void Sweeper::search_log(KeyTask& task, std::vector<KeyRange> index_ranges) {
+  task.load.has_log_record = ChangeWriter(*this).has_log_in_memory(task);
+  if (!task.load.has_log_record && vnode.log.has_rows()) task.load.probes = std::move(index_ranges);
 }
 
 // The entry's causality metadata (context) stays until the vnode clock makes it redundant (D6).
@@ -100,8 +102,7 @@ TaskStatus Sweeper::purge_collection(KeyTask& task, const Bucket& bucket) {
 
   ChangeWriter changes(*this);
   const bool has_pending_removals =
-      !vnode.is_sole_owner() &&
-      (task.load.has_log_record || changes.has_uncommitted_log(task, &LoggedKey::affects_data));
+      !vnode.is_sole_owner() && (task.load.has_log_record || changes.has_log_in_memory(task));
   const bool is_stable = sweep.due_time < vnode.stable_time.local;
   if (!is_stable) vnode.stable_time.request(Hlc{sweep.due_time.word + 1});
   if (has_pending_removals || !is_stable) return TaskStatus::kFinished;
@@ -116,8 +117,9 @@ TaskStatus Sweeper::purge_collection(KeyTask& task, const Bucket& bucket) {
 void Sweeper::sweep_header(KeyTask& task, const types::DataType& type) {
   const SweepTask& sweep = std::get<SweepTask>(task.action);
   if (vnode.is_erased()) return;
-  if (!sweep.resume_after_subkey && type.key_due_time(task.load.state) != sweep.due_time)
-    return erase_queue_row(task);
+  const std::optional<Hlc> due_time = type.key_due_time(task.load.state);
+  if (!sweep.resume_after_subkey && due_time != sweep.due_time)
+    return move_queue_row(task, due_time);
   vnode.stable_time.request(Hlc::from_ms(sweep.due_time.ms() + 1));
   if (task.load.redis->selection.scan == MemberScan::kPurge && vnode.roles.is_owner) {
     const uint64_t last_counter = vnode.clock.highest_of(vnode.self);
@@ -145,11 +147,26 @@ std::optional<std::string> Sweeper::purge_page(KeyTask& task, const types::DataT
   return std::move(edit.resume_after);
 }
 
-void Sweeper::erase_queue_row(const KeyTask& task) {
+void Sweeper::move_queue_row(const KeyTask& task, std::optional<Hlc> due_time) {
   const SweepTask& sweep = std::get<SweepTask>(task.action);
   const std::string name = entry_name(task.bucket, task.key, sweep.subkey);
-  open_group().batch.erase(
-      column_family(), record_key(vnode.id, Table::kGcQueue, gc_queue_name(sweep.due_time, name)));
+  const auto row = [&](Hlc time) {
+    return record_key(vnode.id, Table::kGcQueue, gc_queue_name(time, name));
+  };
+  open_group().batch.erase(column_family(), row(sweep.due_time));
+  // An earlier due time has its own row.
+  if (!due_time || *due_time < sweep.due_time) return;
+  open_group().batch.put(column_family(), row(*due_time), {});
+  // The key need not wait for the next scan.
+  if (*due_time <= vnode.time.last())
+    open_group().next_tasks.push_back(make_task(task.bucket, task.key, sweep.subkey, *due_time));
+}
+
+KeyTask Sweeper::make_task(BucketId bucket, std::string_view key, std::string_view subkey,
+                           Hlc due_time) {
+  KeyTask task = KeyTask::of(bucket, key);
+  task.action = SweepTask{std::string(subkey), due_time, std::nullopt};
+  return task;
 }
 
 // Owners are staggered by their position in the owner list, and the first one purges immediately.

@@ -12,6 +12,7 @@
 // Rules such as D12 are in docs/internals/replication.md, and those such as R5 in redis.md.
 #pragma once
 
+#include <vector>
 #include "core/vnode/common/component.h"
 
 namespace vordb::vnode {
@@ -24,15 +25,22 @@ class Sweeper : Component {
   // so the next scan finds it again.
   TaskStatus sweep(KeyTask& task, ReadResult* read_result);
 
+  // Returns the task for a row of the queue.
+  static KeyTask make_task(BucketId bucket, std::string_view key, std::string_view subkey,
+                           Hlc due_time);
+
  private:
   void plan(KeyTask& task, const Bucket* bucket);
   void plan_header(KeyTask& task, const types::DataType& type);
+  // Has the load set `has_log_record` if a logged mutation has changed the data of the key.
+  void search_log(KeyTask& task, std::vector<KeyRange> index_ranges);
   void drop_entry(KeyTask& task, const types::DataType& type);
   TaskStatus purge_collection(KeyTask& task, const Bucket& bucket);
   void sweep_header(KeyTask& task, const types::DataType& type);
   // Commits and replicates one step of a purge, and returns Edit::resume_after.
   std::optional<std::string> purge_page(KeyTask& task, const types::DataType& type, Hlc now);
-  void erase_queue_row(const KeyTask& task);
+  // Replaces the task's row, which is out of date, with one for the entry's current `due_time`.
+  void move_queue_row(const KeyTask& task, std::optional<Hlc> due_time);
 
   // Whether this owner may purge data that became collectable at `due_time`. Each owner waits for a
   // different delay, so that usually only the first one purges a key.

@@ -28,6 +28,9 @@ void Announcer::announce(std::span<const NodeNumber> to, bool request_reply,
   announcement->set_complete(view.is_complete);
   announcement->set_wants_reply(request_reply);
   announcement->set_catch_up(request_catch_up);
+  announcement->set_merging(
+      !vnode.tasks.are_key_tasks_idle() ||
+      vnode.uncommitted.any_group([](const CommitGroup& group) { return !group.dots.empty(); }));
   for (const auto& [node, latest] : view.fence.rows()) to_pb(latest, announcement->add_fence());
   to_pb(view.retired_contexts, announcement->mutable_contexts());
   to_pb(view.sealed_counters, announcement->mutable_sealed());
@@ -109,6 +112,7 @@ std::optional<Announcer::PeerUpdate> Announcer::receive(const pb::PeerMessage& m
   if (announcement.wants_reply()) announce({&from.node, 1}, /*request_reply=*/false);
   const PeerView* previous = vnode.peers.find(from.node);
   update.is_first = vnode.peers.empty();
+  update.is_merging = announcement.merging();
   for (const crdt::VnodeClock::Replica& replica : view.clock.replicas()) {
     if (previous && view.clock.highest_of(replica.id) > previous->clock.highest_of(replica.id))
       update.active_replicas.push_back(replica.id);

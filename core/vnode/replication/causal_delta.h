@@ -71,6 +71,8 @@ class CausalDelta {
                                   const std::vector<std::string>& subkeys);
 
   SnapshotId disk_snapshot() const { return bounds_.disk_snapshot; }
+  // Call before the first read. The snapshot must hold the whole log and clock as rows (D20).
+  void set_disk_snapshot(SnapshotId snapshot) { bounds_.disk_snapshot = snapshot; }
 
   // Returns the next read, or nullopt if the causal delta is complete.
   std::optional<ReadRequest> next_read(Family data_family);

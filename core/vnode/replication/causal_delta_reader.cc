@@ -18,7 +18,7 @@ CausalDelta::Bounds CausalDeltaReader::begin(std::span<const NodeNumber> to) con
   crdt::VersionVector known = vnode.peers.acknowledged_base(vnode.durable.clock.base(), to,
                                                             vnode.peer_context(turn.configuration));
   known.join(vnode.log.trimmed_through());
-  return {vnode.id, turn.env.disk.open_snapshot(), turn.options.max_reply_bytes, body,
+  return {vnode.id, /*disk_snapshot=*/0, turn.options.max_reply_bytes, body,
           crdt::VnodeClock(known)};
 }
 

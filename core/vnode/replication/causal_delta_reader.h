@@ -19,7 +19,7 @@ class CausalDeltaReader : Component {
   CausalDeltaReader(const Component& component, ReplicationState& state)
       : Component(component), state_(state) {}
 
-  // Opens a disk snapshot and returns it with the size limits of a causal delta for the nodes `to`.
+  // Returns the limits of a causal delta for the nodes `to`. Its task opens the disk snapshot.
   CausalDelta::Bounds begin(std::span<const NodeNumber> to) const;
   // Continues reading, starting with `read_result` if it is non-null. Returns nullopt if the task
   // was suspended to wait for the disk. Otherwise closes the disk snapshot and returns OK, an error

@@ -41,7 +41,6 @@ using vordb::crdt::ReplicaId;
 using vordb::crdt::VnodeClock;
 using vordb::vnode::BodyLimits;
 using vordb::vnode::CausalDelta;
-using vordb::vnode::CommitGroup;
 using vordb::vnode::DotLog;
 using vordb::vnode::entry_name;
 using vordb::vnode::record_key;
@@ -184,9 +183,9 @@ TEST_CASE("causal delta: a logged purge is sent with a later write of its key (D
 TEST_CASE("causal delta: void dots and dots of dropped buckets are sent as void (D15)") {
   Fixture c;
   c.set_clock(3);
-  CommitGroup group;
-  c.dot_log.write_void(dot(1), kData, group);
-  c.apply(group.batch);
+  vordb::Batch batch;
+  c.dot_log.write_void(dot(1), kData, batch);
+  c.apply(batch);
   c.log(2, kNoTtl, "k", elements({"a"}));
   c.configuration.buckets.erase(kNoTtl);
   const CausalDelta causal_delta = c.collect_dots({1, 2});

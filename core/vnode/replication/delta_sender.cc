@@ -13,6 +13,7 @@
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
+#include "core/vnode/common/group_committer.h"
 #include "core/vnode/replication/ack_sender.h"
 #include "core/vnode/replication/causal_delta_reader.h"
 #include "core/vnode/replication/gossip.h"
@@ -37,6 +38,7 @@ struct Body {
   StackArena<kBodyArenaBytes> arena;
   pb::PeerMessage* message;
   BodySize size;
+  bool needs_base = false;
 };
 
 using KeyName = std::pair<BucketId, std::string_view>;
@@ -47,6 +49,7 @@ EntryId entry_id_of(const Change* change) { return {change->bucket, change->key,
 
 template <typename T, typename Order>
 void sort_by(std::vector<const T*>& all, Order order) {
+  if (all.size() < 2) return;  // std::stable_sort() allocates even then
   std::stable_sort(all.begin(), all.end(),
                    [order](const T* a, const T* b) { return order(a) < order(b); });
 }
@@ -59,6 +62,16 @@ const Entry& entry_at(const std::vector<const Change*>& changes, const EntryId& 
   VORDB_ASSERT(at != changes.end() && entry_id_of(*at) == id,
                "every touched entry must be in the batch");
   return *(*at)->entry;
+}
+
+// Whether the entry is a register or string that a mutation of `group` has set. Its timestamp is
+// above that of every write that it replaces, so a merge needs no context to choose it (D6).
+bool outranks_context(std::string_view subkey, const Entry& entry, const CommitGroup& group) {
+  if (!crdt::is_single_value(subkey) || entry.live.size() != 1) return false;
+  const crdt::Payload& payload = entry.live[0].payload;
+  // A Redis tombstone keeps the timestamp of the write that it deletes.
+  return !payload.is_tombstone && payload.hlc >= group.lowest_hlc &&
+         payload.hlc.word < Hlc::kMaxWord;
 }
 
 // Returns the subkeys that the mutations touched, sorted and unique.
@@ -106,8 +119,8 @@ void DeltaSender::send_group(const CommitGroup& group) {
     return body->message->mutable_delta();
   };
   const auto send_body = [&] {
-    to_pb(vnode.durable.clock.base(), open_body()->mutable_base());
     open_body()->set_hlc(group.highest_hlc.word);
+    if (body->needs_base) to_pb(vnode.durable.clock.base(), open_body()->mutable_base());
     turn.metrics.replication.delta_messages += receivers;
     turn.metrics.replication.delta_bytes += body->size.bytes * receivers;
     for (const NodeNumber receiver : vnode.roles.receivers) {
@@ -134,7 +147,9 @@ void DeltaSender::send_group(const CommitGroup& group) {
       if (const auto origin = ack_recipient_of(*delta)) add_ack_recipient(*origin, key);
     }
     for (const std::string_view subkey : touched_by(of_key)) {
-      add_entry(subkey, entry_at(changes, {name.first, name.second, subkey}), key);
+      const Entry& entry = entry_at(changes, {name.first, name.second, subkey});
+      add_entry(subkey, entry, key);
+      body->needs_base |= !outranks_context(subkey, entry, group);
     }
     turn.metrics.replication.delta_keys += receivers;
     const bool full = body->size.add_and_check_full(key->ByteSizeLong(), of_key.size(), limits);
@@ -242,8 +257,11 @@ void DeltaSender::record_convergence() {
 }
 
 void DeltaSender::run_queued_tasks() {
-  while (Box<CollectTask> task = state_.queued_tasks_.pop())
+  if (!state_.has_queued_tasks() || !GroupCommitter(*this).require_log_rows()) return;
+  while (Box<CollectTask> task = state_.queued_tasks_.pop()) {
+    task->causal_delta.set_disk_snapshot(turn.env.disk.open_snapshot());
     collect_and_send(*task, /*read_result=*/nullptr);
+  }
 }
 
 void DeltaSender::resume(OpId op, ReadResult& result) {

@@ -29,7 +29,8 @@ class DeltaSender : Component {
   // requests a push for a read repair, or to resend a mutation after the owners have changed.
   void begin_push(KeyPush push);
 
-  // Runs the tasks that collect data for pushes, gossip and deltas with dependencies.
+  // Runs the tasks that collect data for pushes, gossip and deltas with dependencies. They stay
+  // queued until the log can be read from disk (D20).
   void run_queued_tasks();
   // Continues the task that has waited for the disk operation `op`.
   void resume(OpId op, ReadResult& result);

@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/container/btree_set.h"
+#include "absl/container/inlined_vector.h"
 #include "core/base/assert.h"
 #include "core/crdt/merge.h"
 #include "core/storage/codec.h"
@@ -38,6 +38,7 @@ absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& p
   if (turn.configuration.is_future_bucket(update.bucket_id()))
     return absl::UnavailableError("the bucket is not known yet");
   KeyTask task = KeyTask::of(update.bucket_id(), update.key());
+  turn.cache.prefetch(task.hash);
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   MergeTask merge = prototype;
   for (const pb::KeyEntry& e : update.entries()) {
@@ -113,13 +114,15 @@ TaskStatus Merger::merge(KeyTask& task, TaskInput input) {
 
 void Merger::add_dots(const KeyTask& task, bool is_bucket_dropped) {
   const MergeTask& merge = std::get<MergeTask>(task.action);
-  absl::btree_set<std::string_view> received;
-  for (const KeyEntry& remote : merge.entries) received.insert(remote.subkey);
+  absl::InlinedVector<std::string_view, 4> received;
+  for (const KeyEntry& remote : merge.entries) received.push_back(remote.subkey);
+  std::sort(received.begin(), received.end());
   for (const LoggedDot& logged : merge.dots) {
     // No owner resends a dot that is in the clock, so its missing entries would never arrive (D5).
     const bool has_all_entries =
-        std::all_of(logged.subkeys.begin(), logged.subkeys.end(),
-                    [&](const auto& subkey) { return received.contains(subkey); });
+        std::all_of(logged.subkeys.begin(), logged.subkeys.end(), [&](const auto& subkey) {
+          return std::binary_search(received.begin(), received.end(), subkey);
+        });
     if (!has_all_entries || vnode.clock.contains(logged.dot)) continue;
     if (is_bucket_dropped) {
       ChangeWriter(*this).add_noop_dot(logged.dot);

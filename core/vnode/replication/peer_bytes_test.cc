@@ -95,7 +95,9 @@ const std::vector<Change>& delta_forgeries() {
         claim(own_row(m.mutable_delta()->mutable_base()), dot);
       },
       [](pb::PeerMessage& m, const crdt::Dot& dot) {
-        own_row(m.mutable_delta()->mutable_base())->add_above(dot.counter);
+        pb::ReplicaClock* row = own_row(m.mutable_delta()->mutable_base());
+        to_pb(dot.replica, row->mutable_replica());
+        row->add_above(dot.counter);
       },
       [](pb::PeerMessage& m, const crdt::Dot& dot) {
         pb::KeyedResult* result = m.mutable_delta()->mutable_keys(0)->add_results();

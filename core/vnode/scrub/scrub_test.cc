@@ -62,13 +62,13 @@ TEST_CASE("scrub: an entry that differs under equal clocks is detected") {
   fill(harness);
   corrupt_register(harness.disk(2), "v", "w");
   harness.scrub(1);
-  harness.quiesce(2);
+  harness.quiesce(4);
   CHECK(stats_of(harness, 1).differences == 1);
   CHECK(stats_of(harness, 1).matched_ranges == 1);
   // A scrub does not modify the responding owner.
   CHECK(harness.entry_count(2) == harness.entry_count(1));
   harness.scrub(3);
-  harness.quiesce(2);
+  harness.quiesce(4);
   CHECK(stats_of(harness, 3).differences == 1);
 }
 
@@ -119,6 +119,7 @@ TEST_CASE("scrub: the responder stops reading once a mismatch is certain") {
     REQUIRE(harness.packets.size() == 1);
     knobs.scrub_records = 10;  // applies to the responder
     harness.deliver(0);
+    harness.run_until_idle(2);
     REQUIRE(harness.packets.size() == 1);
     const uint64_t entries = parse_packet(harness.packets[0]).scrub_response().entries();
     harness.deliver_all();

@@ -7,6 +7,7 @@
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
+#include "core/vnode/common/group_committer.h"
 #include "core/vnode/state/stored_vnode.h"
 #include "proto/peer.pb.h"
 #include "proto/storage.pb.h"
@@ -38,15 +39,18 @@ void Scrubber::tick() {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   if (state_.progress_.in_progress()) {
     if (state_.progress_.has_suspected_mismatch()) check_suspected_mismatch();
-    if (state_.progress_.in_progress() &&
-        state_.progress_.should_request(now_us, turn.env.knobs.vnode))
-      compare_range();
-    return;
+    return compare_if_due();
   }
   if (interval_us() == 0) return;
   if (state_.progress_.poll_schedule(now_us, interval_us(), spread(vnode.id, vnode.self.node)) ||
       turn.env.buggify(VnodeFaultPoint::kStartScrubEarly))
     begin(/*is_urgent=*/false);
+}
+
+void Scrubber::compare_if_due() {
+  if (state_.progress_.in_progress() &&
+      state_.progress_.should_request(turn.env.clock.monotonic_us(), turn.env.knobs.vnode))
+    compare_range();
 }
 
 void Scrubber::begin(bool is_urgent) {
@@ -61,6 +65,7 @@ void Scrubber::compare_range() {
   if (!contains(vnode.roles.owners, peer) || state_.progress_.is_out_of_retries() ||
       turn.env.buggify(VnodeFaultPoint::kAbortScrub))
     return abandon_peer();
+  if (!GroupCommitter(*this).require_log_rows()) return;
   ScrubTask task;
   task.peer = peer;
   task.session = new_session_id();

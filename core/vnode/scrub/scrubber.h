@@ -39,6 +39,9 @@ class Scrubber : Component {
 
   // Called every sync interval. Begins a scrub if one is scheduled, and sends pending requests.
   void tick();
+  // Continues a scrub that is not waiting for a response. A comparison needs the clock rows on
+  // disk, so call this also when a spill is durable (D20).
+  void compare_if_due();
   // Begins a scrub now: with all other owners if `is_urgent`, otherwise only with those that have
   // higher node numbers, so that each pair is compared once.
   void begin(bool is_urgent);

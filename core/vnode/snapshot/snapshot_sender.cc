@@ -33,6 +33,7 @@ void SnapshotSender::handle_request(const pb::SnapshotPull& pull, NodeNumber fro
   if (action == Action::kReject) return reject(pull, from);
   if (action == Action::kResend) return resend(from);
   if (action == Action::kNewSession) {
+    VORDB_ASSERT(vnode.journaled.are_rows_complete(), "a snapshot must include the log (D20)");
     const uint64_t id = new_session_id();
     sessions.begin(from, pull, id, turn.env.disk.open_snapshot(), now_us);
   }

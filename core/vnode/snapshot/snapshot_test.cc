@@ -239,6 +239,8 @@ TEST_CASE("snapshot: is not completed if its sender is retired before all parts 
   harness.run_until_idle(1);
   harness.quiesce(8);
   REQUIRE(harness.logged_dot_count(1) == 0);
+  // Otherwise the restart below would restore the log from the journal.
+  for (const uint32_t node : {1, 2, 1, 2}) harness.checkpoint(node);
   harness.wipe(3);
   harness.run_until_idle(3);
 

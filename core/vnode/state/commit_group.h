@@ -70,8 +70,8 @@ struct Delta {
   bool needs_dependencies = false;  // must be sent with the earlier mutations of its entries
   VORDB_FIELDS(Delta, bucket, key, logged_dot, ack_request, needs_dependencies)
 };
-// Notes that the group writes a replication log record for a key that can expire. Tasks check these
-// notes because they cannot find an uncommitted record on disk.
+// Notes that the group writes the log rows of a mutation of a key that can expire. Tasks check
+// these notes because they cannot find an uncommitted record on disk.
 struct LoggedKey {
   BucketId bucket = 0;
   std::string key;
@@ -89,12 +89,10 @@ struct DelayedReply {
 
 struct CommitGroup {
   OpId op = 0;
-  // Set when a task opens the group. The vnode is then listed in Turn::vnodes_to_flush, and the
-  // group is committed even if it has no writes.
-  bool in_use = false;
   Batch batch;
   std::vector<crdt::Dot> dots;  // dots that this batch adds to the vnode clock
   size_t unlogged_dots = 0;     // number of `dots` whose log record is still to be written
+  size_t journaled_dots = 0;    // number of `dots` that the journal stores instead of rows
   // For replica IDs that are no longer in use: the counters up to which this batch declares all
   // mutations merged, including lost ones (D9).
   std::vector<crdt::Dot> sealed_bases;
@@ -106,6 +104,7 @@ struct CommitGroup {
   std::vector<KeyRead> deferred_reads;   // reads that must see writes that are not durable yet
   std::vector<KeyTask> suspended_tasks;  // multi-step tasks that resume once this batch is durable
   std::vector<KeyTask> next_tasks;       // new tasks that start once this batch is durable
+  std::vector<std::string> deferred_messages;  // encoded peer messages that wait for a spill
   std::vector<Delta> deltas;
   std::vector<KeyedResult> stored_results;  // results of requests with idempotency keys
   std::vector<LoggedKey> logged_keys;
@@ -117,13 +116,15 @@ struct CommitGroup {
   std::optional<Hlc> hlc_upper_bound;  // set if this batch raises the shard's HlcUpperBound
   uint64_t expanded_bytes = 0;         // bytes charged to the shard's ExpansionBudget
   bool resumes_scans = false;          // garbage collection resumes once the batch is durable
+  bool stores_clock = false;           // the batch must bring the clock rows up to date
+  bool is_spill = false;               // the batch writes the journaled records as rows (D20)
   bool erases_vnode = false;           // the batch erases the whole vnode
   bool record_changed = false;         // the batch must include the vnode's state record
-  VORDB_FIELDS(CommitGroup, op, in_use, batch, dots, unlogged_dots, sealed_bases, snapshot_clock,
-               changes, waiters, acks, delayed_replies, deferred_reads, suspended_tasks, next_tasks,
-               deltas, stored_results, logged_keys, status, unstripped_contexts, lowest_hlc,
-               highest_hlc, hlc_upper_bound, expanded_bytes, resumes_scans, erases_vnode,
-               record_changed)
+  VORDB_FIELDS(CommitGroup, op, batch, dots, unlogged_dots, journaled_dots, sealed_bases,
+               snapshot_clock, changes, waiters, acks, delayed_replies, deferred_reads,
+               suspended_tasks, next_tasks, deferred_messages, deltas, stored_results, logged_keys,
+               status, unstripped_contexts, lowest_hlc, highest_hlc, hlc_upper_bound,
+               expanded_bytes, resumes_scans, stores_clock, is_spill, erases_vnode, record_changed)
 };
 
 }  // namespace vordb::vnode

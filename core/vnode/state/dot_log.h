@@ -3,7 +3,8 @@
 // owner can forward the mutation. One index lists the dots that touched each entry (D3). Another
 // lists the purges (removals of expired data) of each key (D12).
 //
-// The rows are stored on disk. DotLog only adds their writes to batches and computes key ranges.
+// DotLog adds the writes of these rows to batches, and computes their key ranges. Most records are
+// trimmed before they become rows (journaled_dots.h).
 // Labels such as D15 refer to rules in docs/internals/replication.md.
 #pragma once
 
@@ -17,6 +18,7 @@
 #include "core/base/ids.h"
 #include "core/crdt/dot.h"
 #include "core/crdt/version_vector.h"
+#include "core/crdt/vnode_clock.h"
 #include "core/env/batch.h"
 #include "core/storage/stored_result.h"
 
@@ -36,10 +38,10 @@ struct LoggedDot {
   VORDB_FIELDS(LoggedDot, dot, subkeys, stored_result, is_purge)
 };
 
+// Returns the encoded pb::DotRecord of a mutation of the key.
+std::string encode_dot_record(BucketId bucket, std::string_view key, const LoggedDot& logged_dot);
 // Decodes a record, which must not come from DotLog::write_void().
 LoggedDot decode_logged_dot(const crdt::Dot& dot, const pb::DotRecord& record);
-
-struct CommitGroup;
 
 // The record keys in [begin, end).
 struct KeyRange {
@@ -53,18 +55,22 @@ class DotLog {
   DotLog() = default;  // for decoding a checkpoint
   explicit DotLog(PlacementId id) : id_(id) {}
 
-  // Restores the number of purge rows on disk at startup.
-  void recover(size_t purge_count) { purge_count_ = purge_count; }
+  // Restores the number of purge rows on disk at startup. Any dot of `clock` may have a row.
+  void recover(size_t purge_count, const crdt::VnodeClock& clock);
 
-  // Writes a dot's record and index rows to the column family `family`. `group` must be the batch
-  // that marks the dot as merged. Decrements `group.unlogged_dots`.
-  void write(BucketId bucket, std::string_view key, const LoggedDot& logged_dot, Family family,
-             CommitGroup& group);
+  // Writes a dot's record and index rows to the column family `family`. `encoded` is the result of
+  // encode_dot_record().
+  void write(BucketId bucket, std::string_view key, const LoggedDot& logged_dot,
+             std::string encoded, Family family, Batch& batch);
+  // Like write(), given only the encoded record. Returns false if it is malformed.
+  bool write_encoded(const crdt::Dot& dot, const std::string& encoded, Family family, Batch& batch);
   // Like write(), for a void dot: one without effect because its bucket was dropped.
-  void write_void(const crdt::Dot& dot, Family family, CommitGroup& group);
+  void write_void(const crdt::Dot& dot, Family family, Batch& batch);
   // Deletes a record and its index rows. Every owner must have the dot.
   void erase(const crdt::Dot& dot, const pb::DotRecord& record, Family family, Batch& batch);
 
+  // False if the log certainly has no rows, on disk or in a batch.
+  bool has_rows() const { return !trimmed_through_.covers(highest_rows_); }
   bool has_purges() const { return purge_count_ > 0; }
   // Returns the range that has one row per logged purge of the key.
   KeyRange purge_range(BucketId bucket, std::string_view key) const;
@@ -78,6 +84,8 @@ class DotLog {
   // empty after a restart.
   const crdt::VersionVector& trimmed_through() const { return trimmed_through_; }
   void set_trimmed_through(const crdt::Dot& dot) { trimmed_through_.raise(dot); }
+  // Like set_trimmed_through(), for those replicas of `acknowledged` that have no rows.
+  void trim_without_rows(const crdt::VersionVector& acknowledged);
   // Returns the range of the untrimmed records of `last.replica`, up to and including `last`.
   KeyRange untrimmed_range(const crdt::Dot& last) const;
 
@@ -87,7 +95,8 @@ class DotLog {
   PlacementId id_;
   size_t purge_count_ = 0;
   crdt::VersionVector trimmed_through_;
-  VORDB_FIELDS(DotLog, id_, purge_count_, trimmed_through_)
+  crdt::VersionVector highest_rows_;  // no higher dot has a row
+  VORDB_FIELDS(DotLog, id_, purge_count_, trimmed_through_, highest_rows_)
 };
 
 }  // namespace vordb::vnode

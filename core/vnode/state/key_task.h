@@ -107,7 +107,7 @@ struct MergeTask {
 };
 
 // Garbage-collects one entry from Table::kGcQueue: deletes the entry, or purges its expired key. If
-// the entry's due time has changed since it was queued, only the stale queue row is deleted.
+// the entry's due time has changed since it was queued, only the queue row is moved.
 struct SweepTask {
   std::string subkey;
   Hlc due_time;                                    // the time from which the entry may be collected

@@ -42,9 +42,10 @@ struct VnodeMetrics {
   ScrubStats scrub;
   // Expired or deleted keys, and reset counter entries, that were garbage-collected.
   uint64_t keys_purged = 0;
-  LagHistogram convergence;  // sampled time from a local commit until all owners confirm it
+  uint64_t spilled_records = 0;  // log records that were written as rows after the journal (D20)
+  LagHistogram convergence;      // sampled time from a local commit until all owners confirm it
   void add_to(Fingerprint&) const {}  // excludes the metrics from state hashes
-  VORDB_FIELDS(VnodeMetrics, replication, scrub, keys_purged, convergence)
+  VORDB_FIELDS(VnodeMetrics, replication, scrub, keys_purged, spilled_records, convergence)
 };
 
 }  // namespace vordb::vnode

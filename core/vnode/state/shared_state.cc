@@ -78,6 +78,14 @@ std::vector<std::pair<NodeNumber, uint64_t>> SharedState::unacknowledged_dots() 
   return missing;
 }
 
+crdt::VersionVector SharedState::trim_log_in_memory(const Configuration& configuration) {
+  crdt::VersionVector acknowledged =
+      peers.acknowledged_base(durable.clock.base(), roles.receivers, peer_context(configuration));
+  journaled.trim(acknowledged);
+  log.trim_without_rows(acknowledged);
+  return acknowledged;
+}
+
 void SharedState::update_roles(const Configuration& configuration) {
   roles = compute_roles(configuration, id, self.node);
   peers.retain_peers(roles.peers);
@@ -122,8 +130,8 @@ void SharedState::add_to(Fingerprint& fingerprint) const {
 }
 
 void SharedState::check_invariants() const {
-  VORDB_ASSERT(uncommitted.open_group().unlogged_dots == 0,
-               "every dot must be committed together with its log record");
+  VORDB_SLOW_ASSERT(!uncommitted.any_group([](const auto& g) { return g.unlogged_dots != 0; }),
+                    "every dot must be committed together with its log record");
   VORDB_ASSERT(stable_time.local <= time.last(),
                "later mutations must be above the stable time (D10)");
   VORDB_ASSERT(status.is_complete || !durable.status.is_complete,

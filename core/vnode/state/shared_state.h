@@ -23,6 +23,7 @@
 #include "core/vnode/state/dot_log.h"
 #include "core/vnode/state/durable_state.h"
 #include "core/vnode/state/hlc_upper_bound.h"
+#include "core/vnode/state/journaled_dots.h"
 #include "core/vnode/state/lifecycle.h"
 #include "core/vnode/state/task_table.h"
 #include "core/vnode/state/uncommitted_writes.h"
@@ -59,6 +60,7 @@ struct SharedState {
   VnodeTime time;
   UnstrippedEntries unstripped_entries;  // entries that still store the dots that they have seen
   DotLog log;                            // the mutations that some owner may lack
+  JournaledDots journaled;               // the part of the log that has no rows on disk
   Lifecycle lifecycle;
   // The state as of the last durable write batch. Clients and other nodes see only this (D1).
   DurableState durable;
@@ -127,13 +129,16 @@ struct SharedState {
   // Builds the on-disk state record. A dropped vnode's record has only the replica ID and a flag.
   pb::VnodeState to_record(bool is_dropped) const;
 
+  // Returns the dots that all other current and future owners have announced, and will therefore
+  // never request (D15). Trims the part of the log that needs no disk access to do so.
+  crdt::VersionVector trim_log_in_memory(const Configuration& configuration);
   void update_roles(const Configuration& configuration);
   // Hashes all state that affects future behavior. Metrics are excluded, and operation IDs are
   // hashed relative to the next one, so that equivalent states have equal fingerprints.
   void add_to(Fingerprint& fingerprint) const;
   void check_invariants() const;
   VORDB_FIELDS(SharedState, id, self, roles, clock, status, time, unstripped_entries, log,
-               lifecycle, durable, peers, stable_time, uncommitted, tasks)
+               journaled, lifecycle, durable, peers, stable_time, uncommitted, tasks)
 };
 
 }  // namespace vordb::vnode

@@ -12,11 +12,13 @@ namespace vordb::vnode {
 namespace {
 
 std::vector<crdt::ReplicaId> changed_replicas(const CommitGroup& group,
+                                              const std::vector<crdt::ReplicaId>& stale_rows,
                                               const crdt::ReplicaId& skipped_replica) {
   std::vector<crdt::ReplicaId> changed;
   const auto add = [&](const crdt::ReplicaId& id) {
     if (id != skipped_replica && (changed.empty() || changed.back() != id)) changed.push_back(id);
   };
+  for (const crdt::ReplicaId& id : stale_rows) add(id);
   // The clock grows by single dots, by closing gaps left by lost dots, and by a received snapshot.
   for (const crdt::Dot& dot : group.dots) add(dot.replica);
   for (const crdt::Dot& base : group.sealed_bases) add(base.replica);
@@ -67,8 +69,9 @@ void put_clock_row(PlacementId id, const crdt::VnodeClock::Replica& replica, Bat
 }
 
 void put_clock_rows(PlacementId id, const crdt::VnodeClock& clock, const CommitGroup& group,
+                    const std::vector<crdt::ReplicaId>& stale_rows,
                     const crdt::ReplicaId& skipped_replica, Batch* batch) {
-  for (const crdt::ReplicaId& changed : changed_replicas(group, skipped_replica)) {
+  for (const crdt::ReplicaId& changed : changed_replicas(group, stale_rows, skipped_replica)) {
     if (const crdt::VnodeClock::Replica* replica = clock.find(changed)) {
       put_clock_row(id, *replica, batch);
     }

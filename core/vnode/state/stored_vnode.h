@@ -32,9 +32,11 @@ absl::Status decode_stored_vnode(PlacementId id, const std::vector<Record>& reco
                                  StoredVnode* stored);
 
 void put_clock_row(PlacementId id, const crdt::VnodeClock::Replica& replica, Batch* batch);
-// Writes the rows of `clock` that the commit group changed, except for that of `skipped_replica`.
-// The caller skips the vnode's own row, which it writes separately (own_clock_row.h).
+// Writes the rows of `clock` that the commit group changed and those of `stale_rows`, except for
+// that of `skipped_replica`. The caller skips the vnode's own row, which it writes separately
+// (own_clock_row.h).
 void put_clock_rows(PlacementId id, const crdt::VnodeClock& clock, const CommitGroup& group,
+                    const std::vector<crdt::ReplicaId>& stale_rows,
                     const crdt::ReplicaId& skipped_replica, Batch* batch);
 void put_record(PlacementId id, const pb::VnodeState& record, Batch* batch);
 void erase_stored_vnode(PlacementId id, Batch* batch);

@@ -55,7 +55,7 @@ Batch full_batch(const VnodeClock& clock) {
   record.set_synced(true);
   Batch batch;
   put_record(kId, record, &batch);
-  put_clock_rows(kId, clock, group, /*skipped_replica=*/{}, &batch);
+  put_clock_rows(kId, clock, group, /*stale_rows=*/{}, /*skipped_replica=*/{}, &batch);
   return batch;
 }
 
@@ -80,12 +80,12 @@ TEST_CASE("stored vnode: a batch writes only the clock rows that it changed") {
   clock.add({kSelf, 4});
   group.dots = {{kSelf, 4}, {kPeer, 6}, {kSelf, 5}};
   Batch dots;
-  put_clock_rows(kId, clock, group, /*skipped_replica=*/{}, &dots);
+  put_clock_rows(kId, clock, group, /*stale_rows=*/{}, /*skipped_replica=*/{}, &dots);
   CHECK(dots.writes() == 2);  // the rows of kSelf and kPeer
   group = {};
   group.sealed_bases = {{kOld, 9}};
   Batch bases;
-  put_clock_rows(kId, clock, group, /*skipped_replica=*/{}, &bases);
+  put_clock_rows(kId, clock, group, /*stale_rows=*/{}, /*skipped_replica=*/{}, &bases);
   REQUIRE(bases.writes() == 1);
   CHECK(records_of(bases)[0].key == clock_row_key(kId, kOld));
 }

@@ -11,7 +11,7 @@
 namespace vordb::vnode {
 
 CommitGroup* UncommittedWrites::newest_group() {
-  if (open_group_->in_use) return &*open_group_;
+  if (open_group_) return &*open_group_;
   return in_flight_.empty() ? nullptr : &*in_flight_.back();
 }
 
@@ -54,7 +54,7 @@ void UncommittedWrites::erase(const std::string& begin, const std::string& end) 
 
 void UncommittedWrites::add_result(const KeyedResult& result) {
   results_[result.first] = result.second;
-  open_group_->stored_results.push_back(result);
+  open_group().stored_results.push_back(result);
 }
 
 const StoredResult* UncommittedWrites::find_result(const std::string& idempotency_key) const {
@@ -63,9 +63,8 @@ const StoredResult* UncommittedWrites::find_result(const std::string& idempotenc
 }
 
 CommitGroup& UncommittedWrites::close_group(OpId op) {
-  open_group_->op = op;
+  open_group().op = op;
   in_flight_.push_back(std::move(open_group_));
-  open_group_ = Box<CommitGroup>::make();
   ++open_group_number_;
   return *in_flight_.back();
 }
@@ -76,6 +75,11 @@ Box<CommitGroup> UncommittedWrites::take_durable(OpId op) {
   const uint64_t number = open_group_number_ - in_flight_.size();
   Box<CommitGroup> group = std::move(in_flight_.front());
   in_flight_.pop_front();
+  if (empty()) {
+    entries_.clear();
+    results_.clear();
+    return group;
+  }
   // An entry or result that a later group has overwritten stays in the overlay.
   for (const Change& change : group->changes) {
     const auto it = entries_.find(entry_name(change.bucket, change.key, change.subkey));
@@ -89,7 +93,7 @@ Box<CommitGroup> UncommittedWrites::take_durable(OpId op) {
 }
 
 Hlc UncommittedWrites::lowest_hlc() const {
-  Hlc lowest = open_group_->lowest_hlc;
+  Hlc lowest = open_group_ ? open_group_->lowest_hlc : Hlc{UINT64_MAX};
   for (const auto& group : in_flight_) lowest = std::min(lowest, group->lowest_hlc);
   return lowest;
 }
@@ -103,7 +107,7 @@ void UncommittedWrites::add_to(Fingerprint& fingerprint, OpId next) const {
         },
         *group);
   }
-  add_fields(*open_group_, fingerprint);
+  add_fields(open_group_, fingerprint);
   fingerprint.add(entries_.size());
   for (const auto& [name, changed] : entries_) {
     fingerprint.add(name);

@@ -24,10 +24,15 @@ namespace vordb::vnode {
 
 class UncommittedWrites {
  public:
-  CommitGroup& open_group() { return *open_group_; }
-  const CommitGroup& open_group() const { return *open_group_; }
-  // The number of groups that are not durable yet, including the open one if it is in use.
-  size_t group_count() const { return in_flight_.size() + (open_group_->in_use ? 1 : 0); }
+  // Returns the open group, and opens one if necessary. It is committed even if it has no writes.
+  // Allocating it on demand reuses the memory of a recent group, which is still in the CPU's cache.
+  CommitGroup& open_group() {
+    if (!open_group_) open_group_ = Box<CommitGroup>::make();
+    return *open_group_;
+  }
+  bool has_open_group() const { return bool(open_group_); }
+  // The number of groups that are not durable yet, including the open one.
+  size_t group_count() const { return in_flight_.size() + (has_open_group() ? 1 : 0); }
   bool empty() const { return group_count() == 0; }
   // Tracks the on-disk counter of this vnode's own mutations, including writes in flight.
   OwnClockRow& own_clock_row() { return own_clock_row_; }
@@ -52,14 +57,14 @@ class UncommittedWrites {
   void add_result(const KeyedResult& result);
   const StoredResult* find_result(const std::string& idempotency_key) const;
 
-  // Closes the open group, which the caller commits as `op`, and opens a new one.
+  // Closes the open group, which the caller commits as `op`.
   CommitGroup& close_group(OpId op);
   // Removes and returns the oldest group, whose commit `op` has completed.
   Box<CommitGroup> take_durable(OpId op);
 
   template <typename Predicate>
   bool any_group(Predicate&& predicate) const {
-    if (predicate(*open_group_)) return true;
+    if (open_group_ && predicate(*open_group_)) return true;
     for (const Box<CommitGroup>& group : in_flight_) {
       if (predicate(*group)) return true;
     }
@@ -90,7 +95,7 @@ class UncommittedWrites {
                                               const std::string& end) const;
 
   uint64_t open_group_number_ = 1;
-  Box<CommitGroup> open_group_ = Box<CommitGroup>::make();
+  Box<CommitGroup> open_group_;
   std::deque<Box<CommitGroup>> in_flight_;  // oldest first; numbered up to `open_group_number_` - 1
   absl::btree_map<std::string, Entry> entries_;
   std::map<std::string, StoredResult> results_;  // by idempotency key

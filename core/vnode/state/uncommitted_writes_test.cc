@@ -32,7 +32,6 @@ SharedEntry entry(uint64_t counter) {
 
 void change(UncommittedWrites& uncommitted, const std::string& key, const std::string& subkey,
             const SharedEntry& to) {
-  uncommitted.open_group().in_use = true;
   uncommitted.open_group().changes.push_back(Change{kBucket, /*hash=*/0, key, subkey, to});
   uncommitted.write(entry_name(kBucket, key, subkey), to);
 }
@@ -78,12 +77,12 @@ TEST_CASE(
 TEST_CASE("uncommitted writes: a stored result is visible until it is durable") {
   UncommittedWrites uncommitted;
   const StoredResult first{Dot{{1, 16, 1}, 1}, Hlc{5}, "f"};
-  uncommitted.open_group().in_use = true;
+  uncommitted.open_group();
   uncommitted.add_result({"token", first});
   CHECK(*uncommitted.find_result("token") == first);
   uncommitted.close_group(1);
   const StoredResult second{Dot{{1, 16, 1}, 2}, Hlc{6}, "f"};
-  uncommitted.open_group().in_use = true;
+  uncommitted.open_group();
   uncommitted.add_result({"token", second});
   uncommitted.close_group(2);
   uncommitted.take_durable(1);
@@ -96,12 +95,10 @@ TEST_CASE("uncommitted writes: tracks the newest pending group and the lowest pe
   UncommittedWrites uncommitted;
   CHECK(uncommitted.newest_group() == nullptr);
   CHECK(uncommitted.lowest_hlc() == Hlc{UINT64_MAX});
-  uncommitted.open_group().in_use = true;
   uncommitted.open_group().lowest_hlc = Hlc{7};
   CHECK(uncommitted.newest_group() == &uncommitted.open_group());
   uncommitted.close_group(1);
   CHECK(uncommitted.newest_group()->op == 1);
-  uncommitted.open_group().in_use = true;
   uncommitted.open_group().lowest_hlc = Hlc{9};
   CHECK(uncommitted.lowest_hlc() == Hlc{7});
   CHECK(uncommitted.any_group([](const auto& group) { return group.lowest_hlc == Hlc{9}; }));

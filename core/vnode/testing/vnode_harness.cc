@@ -106,6 +106,8 @@ void VnodeHarness::start(Node& node) {
   node.cache = KeyCache(cache_bytes_);
   node.outbox.clear();
   node.vnodes_to_flush.clear();
+  node.journal = {};
+  VORDB_ASSERT(vnode::replay_journals(node.disk, options_.column_families).ok(), "corrupt journal");
   vnode::VnodeInit init;
   init.node = node.number;
   init.incarnation = node.incarnation;
@@ -147,6 +149,15 @@ void VnodeHarness::collect_replies(Node& node) {
 void VnodeHarness::flush(NodeNumber node) {
   at(node).vnodes_to_flush.clear();
   step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.flush(turn); });
+}
+
+void VnodeHarness::checkpoint(NodeNumber node) {
+  step(node, [](vnode::Vnode& v, vnode::Turn& turn) {
+    v.checkpoint(turn);
+    turn.journal.checkpoint();
+    v.request_flush(turn);
+  });
+  flush(node);
 }
 
 void VnodeHarness::make_one_durable(NodeNumber node) {
@@ -359,6 +370,7 @@ void VnodeHarness::poll(NodeNumber node) {
 
 void VnodeHarness::scrub(NodeNumber node) {
   step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.scrub(turn); });
+  if (vnode(node).state().journaled.is_spilling()) run_until_idle(node);
 }
 
 void VnodeHarness::sweep_all() {
@@ -392,7 +404,8 @@ size_t VnodeHarness::records(NodeNumber node, vnode::Table table) {
 
 size_t VnodeHarness::entry_count(NodeNumber node) { return records(node, vnode::Table::kEntries); }
 size_t VnodeHarness::logged_dot_count(NodeNumber node) {
-  return records(node, vnode::Table::kDots);
+  const vnode::JournaledDots& journaled = vnode(node).state().journaled;
+  return records(node, vnode::Table::kDots) + journaled.records().size();
 }
 
 size_t VnodeHarness::bucket_entry_count(NodeNumber node, BucketId bucket) {
@@ -704,13 +717,19 @@ void VnodeHarness::repair(NodeNumber from, NodeNumber to, const std::string& key
   update->set_key(key);
   std::set<std::string> subkeys;
   const std::string dots = vnode::table_begin(placement, vnode::Table::kDots);
+  std::map<crdt::Dot, pb::DotRecord> log;
   for (const auto& [name, value] : disk(from).records()) {
-    pb::DotRecord record;
     crdt::Dot dot;
     if (name.second.substr(0, dots.size()) != dots) continue;
-    VORDB_ASSERT(decode_record(name.second, value, &record).ok(), "corrupt dot log record");
     VORDB_ASSERT(vnode::parse_dot_name(name.second.substr(dots.size()), &dot),
                  "invalid dot log key");
+    VORDB_ASSERT(decode_record(name.second, value, &log[dot]).ok(), "corrupt dot log record");
+  }
+  for (const vnode::JournaledDots::Record& record : vnode(from).state().journaled.records()) {
+    if (vnode(from).durable_clock().contains(record.dot))
+      log[record.dot].ParseFromString(record.encoded);
+  }
+  for (const auto& [dot, record] : log) {
     if (record.bucket_id() != bucket || record.key() != key) continue;
     pb::LoggedDot* logged = update->add_dots();
     to_pb(dot, logged->mutable_dot());

@@ -110,6 +110,8 @@ class VnodeHarness {
   void run_until_idle(NodeNumber node);
   // Ends the turn. The resulting batch stays pending.
   void flush(NodeNumber node);
+  // Begins a new segment of the journal, erases the previous one, and flushes.
+  void checkpoint(NodeNumber node);
   // Makes the oldest pending batch durable, if there is one.
   void make_one_durable(NodeNumber node);
   // Completes the pending reads. Follow-up reads may be left pending.
@@ -176,8 +178,9 @@ class VnodeHarness {
   std::string divergence();
 
   vnode::Vnode& vnode(NodeNumber node);
+  size_t records(NodeNumber node, vnode::Table table);  // on disk
   size_t entry_count(NodeNumber node);
-  size_t logged_dot_count(NodeNumber node);
+  size_t logged_dot_count(NodeNumber node);  // on disk and in memory
   size_t bucket_entry_count(NodeNumber node, BucketId bucket);
   // Whether the node has durably recorded a newer replica ID that supersedes `replica`.
   bool is_retired_at(NodeNumber node, const crdt::ReplicaId& replica);
@@ -201,7 +204,6 @@ class VnodeHarness {
   ReadResponse read(NodeNumber node, const std::string& key, BucketId bucket);
   void collect_replies(Node& node);
   void start(Node& node);
-  size_t records(NodeNumber node, vnode::Table table);
 
   Configuration configuration_;  // the latest; nodes may lag behind
   NodeOptions options_;

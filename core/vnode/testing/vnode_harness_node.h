@@ -79,6 +79,7 @@ struct VnodeHarness::Node {
   std::vector<Envelope> outbox;
   std::vector<PlacementId> vnodes_to_flush;
   vnode::HlcUpperBound hlc_upper_bound;
+  vnode::Journal journal;
   uint32_t incoming_snapshots = 0;
   vnode::BackgroundLimits background_limits;
   vnode::VnodeMetrics metrics;  // since the vnode last started
@@ -86,9 +87,18 @@ struct VnodeHarness::Node {
   std::optional<vnode::Vnode> vnode;
 
   vnode::Turn turn(const NodeOptions& options) {
-    return {env,         configuration,    options,         cache,
-            /*shard=*/0, outbox,           vnodes_to_flush, hlc_upper_bound, incoming_snapshots,
-            metrics,     background_limits};
+    return {env,
+            configuration,
+            options,
+            cache,
+            /*shard=*/0,
+            outbox,
+            vnodes_to_flush,
+            hlc_upper_bound,
+            journal,
+            incoming_snapshots,
+            metrics,
+            background_limits};
   }
 };
 

@@ -27,14 +27,14 @@ struct VnodeRecords {
     group.snapshot_clock = clock;  // marks every row of the clock as changed
     Batch batch;
     put_record(id, {}, &batch);
-    put_clock_rows(id, clock, group, {}, &batch);
+    put_clock_rows(id, clock, group, {}, {}, &batch);
     apply(batch);
   }
   // Writes the replication log record of a mutation of `key`.
   void put_dot(BucketId bucket, const std::string& key, const LoggedDot& dot) {
-    CommitGroup group;
-    dot_log.write(bucket, key, dot, data_family, group);
-    apply(group.batch);
+    Batch batch;
+    dot_log.write(bucket, key, dot, encode_dot_record(bucket, key, dot), data_family, batch);
+    apply(batch);
   }
   // Writes an entry whose only mutation is `dot`.
   void put_entry(const std::string& name, const crdt::Dot& dot) {

@@ -253,8 +253,11 @@ TEST_CASE("redis E7: a new deadline does not revive an expired string beside a c
 TEST_CASE("redis E8: a new deadline does not revive a string that only some owners have dropped") {
   RedisOwners owners;
   owners.run_everywhere(1, "SET k 8 EX 1");
-  owners.harness.quiesce();
-  owners.sweep(1);
+  // The first sweep only requests the stable time from the idle owners.
+  for (int i = 0; i < 2; ++i) {
+    owners.harness.quiesce();
+    owners.sweep(1);
+  }
   REQUIRE(owners.harness.redis_entries(1, owners.bucket).entries.empty());
   owners.run_everywhere(1, "INCR k;EXPIRE k 2000");
   CHECK(owners.shown(3) == "1 expiring");
