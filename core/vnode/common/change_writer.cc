@@ -95,7 +95,9 @@ void ChangeWriter::write_entry(const KeyTask& task, const types::DataType& type,
   VORDB_ASSERT(entry->highest_hlc() <= vnode.time.last(),
                "the HLC must not be behind any stored timestamp");
   VORDB_ASSERT(!vnode.is_erased(), "an erased replica must not be written to (C22)");
-  register_bucket(task.bucket);
+  register_bucket(task.bucket, &ReplicaStatus::buckets);
+  if (change.subkey == crdt::kSummarySubkey)
+    register_bucket(task.bucket, &ReplicaStatus::buckets_with_summaries);
   vnode.uncommitted.write(name, entry);
   group.changes.push_back(
       Change{task.bucket, task.hash, task.key, change.subkey, entry, change.is_whole_key});
@@ -118,12 +120,12 @@ void ChangeWriter::move_gc_queue_row(const std::string& name, std::optional<Hlc>
   if (*after <= vnode.time.last()) vnode.stable_time.request(*after);
 }
 
-void ChangeWriter::register_bucket(BucketId bucket) {
-  const std::vector<BucketId>& held = vnode.status.buckets;
+void ChangeWriter::register_bucket(BucketId bucket, std::vector<BucketId> ReplicaStatus::*list) {
+  const std::vector<BucketId>& held = vnode.status.*list;
   const auto it = std::lower_bound(held.begin(), held.end(), bucket);
   if (it != held.end() && *it == bucket) return;
   const auto index = it - held.begin();
-  std::vector<BucketId>& buckets = mutable_status().buckets;
+  std::vector<BucketId>& buckets = mutable_status().*list;
   buckets.insert(buckets.begin() + index, bucket);
 }
 

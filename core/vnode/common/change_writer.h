@@ -57,8 +57,8 @@ class ChangeWriter : Component {
   // time `after`. A time of nullopt means "not queued".
   void move_gc_queue_row(const std::string& name, std::optional<Hlc> before,
                          std::optional<Hlc> after);
-  // Records that the vnode has data of the bucket, so that it is erased if the bucket is dropped.
-  void register_bucket(BucketId bucket);
+  // Adds the bucket to one of the lists in the vnode's state record, unless it is there already.
+  void register_bucket(BucketId bucket, std::vector<BucketId> ReplicaStatus::*list);
   // Updates the index of *unstripped* entries: those that still store a causal context, the dots
   // that they have seen beyond the gap-free prefix (*base*) of the vnode clock (D6).
   void index_unstripped(const std::string& name, const crdt::Entry* old_entry,

@@ -124,6 +124,7 @@ void GroupCommitter::erase_dropped_buckets() {
     vnode.uncommitted.erase(begin, end);
   }
   std::erase_if(mutable_status().buckets, dropped);
+  std::erase_if(mutable_status().buckets_with_summaries, dropped);
 }
 
 void GroupCommitter::record_durable(const CommitGroup& group) {
@@ -154,6 +155,7 @@ void GroupCommitter::finish_erase() {
   vnode.clock = vnode.durable.clock = {};
   vnode.unstripped_entries.clear();
   vnode.status.buckets.clear();
+  vnode.status.buckets_with_summaries.clear();
   turn.cache.clear();
 }
 

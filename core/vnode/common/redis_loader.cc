@@ -148,7 +148,8 @@ void RedisLoader::begin_header(const Target& target) {
   if (!cached || turn.env.buggify(VnodeFaultPoint::kBypassCacheOnLoad)) {
     load.is_header_current = uncommitted.empty();
     load.stage = RedisLoad::Stage::kSummary;
-    load.fetches.push_back({std::string(crdt::kSummarySubkey)});
+    if (std::ranges::binary_search(vnode.status.buckets_with_summaries, target.bucket))
+      load.fetches.push_back({std::string(crdt::kSummarySubkey)});
     return;
   }
   // A string that expires is loaded, so that the write can keep its garbage collection queue row.

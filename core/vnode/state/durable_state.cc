@@ -17,6 +17,7 @@ void encode_status(const ReplicaStatus& from, pb::VnodeState* to) {
   for (const auto& [id, known] : from.seals.pre_seal_clocks()) to_pb(known, to->add_sealed());
   for (const auto& [node, below] : from.seals.sealed_below()) to_pb(below, to->add_sealed_below());
   for (const BucketId bucket : from.buckets) to->add_bucket_ids(bucket);
+  for (const BucketId bucket : from.buckets_with_summaries) to->add_buckets_with_summaries(bucket);
   to->set_fenced(from.is_activated);
   to->set_complete(from.is_complete);
   to->set_synced(from.can_serve_reads);
@@ -37,6 +38,8 @@ ReplicaStatus decode_status(const pb::VnodeState& from) {
     status.seals.set_sealed_below(from_pb(below));
   }
   status.buckets.assign(from.bucket_ids().begin(), from.bucket_ids().end());
+  status.buckets_with_summaries.assign(from.buckets_with_summaries().begin(),
+                                       from.buckets_with_summaries().end());
   status.is_activated = from.fenced();
   status.is_complete = from.complete();
   status.can_serve_reads = from.synced();

@@ -45,13 +45,16 @@ struct ReplicaStatus {
   // Whether the vnode has received enough data from the other owners to serve single-replica reads.
   bool can_serve_reads = false;
   std::vector<BucketId> buckets;  // buckets that may have local data, ascending
+  // Those of them in which a Redis key has ever had a summary entry (R7), ascending. The others
+  // hold only plain strings, so loading a key takes one read less.
+  std::vector<BucketId> buckets_with_summaries;
   // Equals Roles::idempotency_owner_since once this vnode, having taken over the deduplication of
   // retries, has all request results that earlier owners stored. While it is lower, results may be
   // missing (D17).
   uint64_t results_since_epoch = 0;
   bool operator==(const ReplicaStatus&) const = default;
   VORDB_FIELDS(ReplicaStatus, fence, seals, is_activated, is_complete, can_serve_reads, buckets,
-               results_since_epoch)
+               buckets_with_summaries, results_since_epoch)
 };
 void encode_status(const ReplicaStatus& from, pb::VnodeState* to);
 ReplicaStatus decode_status(const pb::VnodeState& from);
