@@ -126,9 +126,11 @@ std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequ
   std::shared_ptr<const rocksdb::Snapshot> view = snapshot(request.snapshot);
   // Point reads only: a cache-only iterator can drop its Incomplete status like any other error
   // (read_failures.h).
-  if (request.is_point()) {
+  // Writes of the key wait for a read without a snapshot, so that one always tries the cache.
+  if (request.is_point() && (!view || cache_predictor_.should_try())) {
     std::optional<ReadResult> result =
         read_store(store_, request, view.get(), rocksdb::ReadTier::kBlockCacheTier);
+    if (view) cache_predictor_.record(/*is_hit=*/result.has_value());
     if (result) return result;
   }
   // The time that a background read spends in the queue does not indicate a slow device.

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "core/env/disk.h"
+#include "io/rocks/cache_hit_predictor.h"
 #include "io/rocks/group_commit.h"
 #include "io/rocks/rocks_store.h"
 
@@ -53,6 +54,7 @@ class RocksDisk : public Disk {
   // Shared with the asynchronous reads that use them.
   std::map<SnapshotId, std::shared_ptr<const rocksdb::Snapshot>> snapshots_;
   SnapshotId last_snapshot_ = 0;
+  CacheHitPredictor cache_predictor_;
 };
 
 }  // namespace vordb::io

@@ -87,6 +87,8 @@ rocksdb::DBOptions database_options(const RocksStoreOptions& options) {
       int(thread_count(options.cpus / 2, options.max_open_files / 128, 1, 8));
   db.max_open_files = int(options.max_open_files);
   db.bytes_per_sync = kMiB;
+  // Older versions otherwise read the input of a compaction one block at a time.
+  db.compaction_readahead_size = kMiB / 4;
   // A small manifest shortens the next start, but in older versions a rollover can leave a store
   // that does not open (upstream pull requests 10892 and 12865).
   db.max_manifest_file_size = (rocksdb_older_than(9, 5) ? 1024 : 16) * kMiB;
@@ -104,6 +106,8 @@ rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options) {
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   table.checksum = rocksdb::kXXH3;
   table.format_version = 5;
+  // Twice the default, which halves the index and the work per block of a compaction.
+  table.block_size = 8 << 10;
   // Indexes and filters count against the block cache, where they take precedence over data. They
   // are partitioned, so that a cache miss reads 4 KiB instead of megabytes.
   table.cache_index_and_filter_blocks = true;
