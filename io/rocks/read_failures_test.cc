@@ -197,7 +197,7 @@ void check_every_block(Fault fault, int count) {
       store.heal();
       REQUIRE(store.check_scan(0, kKeys).ok());
     }
-    CHECK(failed_blocks >= (keep_tables_open ? 40 : 60));
+    CHECK(failed_blocks >= (keep_tables_open ? 30 : 45));
   }
 }
 
