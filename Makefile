@@ -23,6 +23,8 @@ STEP ?=
 SEEDS ?= 2000
 SEEDS_CROSS ?= 100
 SCENARIO ?= scenarios/one-node-crashes.json
+# make bench: a Kvrocks program to include in the comparison of three nodes.
+KVROCKS ?=
 # make swarm and make properties: the part of the work for this machine, as i/n.
 SHARD ?= 1/1
 # make swarm: the time budget, the scenarios, and further options of `vordb-sim swarm`.
@@ -135,6 +137,7 @@ bench: deps ## Run YCSB and overload benchmarks on one and three nodes, and comp
 	$(call build_preset,release-lto,vordb vordb-bench vordb-cli)
 	build/release-lto/bin/vordb-bench report
 	scripts/compare_redis.sh build/release-lto/bin
+	scripts/compare_replicated.sh build/release-lto/bin "$(KVROCKS)"
 
 .PHONY: nightly
 nightly: deps ## Run sanitizers, long simulations and the soak test; STEP=tsan runs one step

@@ -10,7 +10,7 @@
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
-steps=(asan tsan fuzz disk headers analyze lto proofs properties explore canary seeds histories many
+steps=(asan tsan fuzz disk headers analyze lto rocksdb proofs properties explore canary seeds histories many
   mutants page backup redis redis_soak console monitoring package containers compilers bench soak fresh)
 out=build/nightly
 
@@ -77,6 +77,17 @@ step_headers() { build clang all check_headers; }
 step_analyze() { scripts/install_deps.sh lint && limited 43200 scripts/lint.sh --analyze "$jobs"; }
 
 step_lto() { build release-lto vordb vordb-cli vordb-bench vordb-sim; }
+
+# The storage and server tests against the RocksDB in NIGHTLY_ROCKSDB_ROOT.
+step_rocksdb() {
+  if [ -z "${NIGHTLY_ROCKSDB_ROOT:-}" ]; then
+    echo "skipped: set NIGHTLY_ROCKSDB_ROOT to the prefix of another RocksDB"
+    return
+  fi
+  VORDB_ROCKSDB_ROOT=$NIGHTLY_ROCKSDB_ROOT build other-rocksdb &&
+    limited 7200 ctest --test-dir build/other-rocksdb -L '^(io|server|properties)$' -LE '^long$' \
+      -j "$jobs" --timeout 1200 --output-on-failure --no-tests=error
+}
 
 # All laws, including the slow ones.
 step_proofs() { build release vordb-proofs && limited 1800 build/release/bin/vordb-proofs --all; }
@@ -212,7 +223,8 @@ step_bench() {
   build release-lto vordb vordb-bench vordb-cli &&
     limited 3600 build/release-lto/bin/vordb-bench report --seconds 1 &&
     limited 3600 build/release-lto/bin/vordb-bench all --start-nodes 1 --seconds 1 &&
-    limited 3600 scripts/compare_redis.sh build/release-lto/bin
+    limited 3600 scripts/compare_redis.sh build/release-lto/bin &&
+    limited 3600 scripts/compare_replicated.sh build/release-lto/bin
 }
 
 # Three nodes under load, kills and pauses for 20 minutes, or SOAK_SECONDS.
