@@ -57,6 +57,14 @@ bool can_drop_counter(const Entry& entry, Hlc global_stable) {
          entry.baseline.reset_hlc < global_stable;
 }
 
+// An entry that was reset may be dropped at any time, and only its creator can start a new epoch.
+bool can_continue_counter(const Entry& entry, const ReplicaId& writer,
+                          bool are_predecessors_sealed) {
+  if (!are_predecessors_sealed || !is_counter_present(entry)) return false;
+  const ReplicaId& last = newest(entry)->dot.replica;
+  return last.node == writer.node && last.incarnation == writer.incarnation && last <= writer;
+}
+
 void CounterSum::add(const Entry& entry) {
   const CounterSubtotal subtotal = counter_subtotal(entry);
   add(subtotal.p, subtotal.n);

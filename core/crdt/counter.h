@@ -1,8 +1,8 @@
 // The PN-counter (pn_counter). It has one entry per replica ID, which holds cumulative totals of
-// increments (p) and decrements (n) that only this replica raises. Any owner may reset the counter
-// by raising each entry's baseline, the amount that reads subtract, to the totals that it has
-// observed. The baseline is stored separately from the totals (D13), so a concurrent increment
-// survives the reset and an observed one does not reappear.
+// increments (p) and decrements (n) that only this replica and its successors raise. Any owner may
+// reset the counter by raising each entry's baseline, the amount that reads subtract, to the totals
+// that it has observed. The baseline is stored separately from the totals (D13), so a concurrent
+// increment survives the reset and an observed one does not reappear.
 //
 // An entry that was dropped and is written again starts a new counter epoch, with totals from zero.
 // A baseline applies only to the totals of its own counter epoch.
@@ -60,5 +60,10 @@ class CounterSum {
 // The largest total. It allows 2^33 maximal increments per replica and counter epoch, and the sum
 // of 2^31 such totals cannot overflow.
 inline constexpr CounterTotal kMaxCounterTotal = (CounterTotal{1} << 96) - 1;
+
+// Whether `writer` may add to this entry, which an earlier generation of it has created. It needs
+// the final totals of those generations, so they must be sealed (D13).
+bool can_continue_counter(const Entry& entry, const ReplicaId& writer,
+                          bool are_predecessors_sealed);
 
 }  // namespace vordb::crdt

@@ -63,7 +63,7 @@ LoadPlan Collection::plan_write(const KeyMutation& mutation, const PlanContext& 
 Edit Collection::apply(KeyMutation& mutation, const LoadedKey& key,
                        const WriteContext& context) const {
   if (mutation.operation == Operation::kDelete) return delete_page(mutation, key, context);
-  const auto& [dot, hlc, clock] = context.stamp;
+  const auto& [dot, hlc, clock, unused] = context.stamp;
   Edit edit = update(mutation, key.state, context.stamp);
   if (edit.changes.empty() || !context.bucket.has_expiry_entries()) return edit;
   if (is_removal(mutation.operation) && expired_meta(key.state, hlc.ms())) {

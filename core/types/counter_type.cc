@@ -3,6 +3,7 @@
 // deletion resets an entry by recording its totals as a baseline, which reads subtract. A reset
 // entry is dropped once all owners have merged the reset. Collection implements expiry, with an
 // additional "meta" entry.
+#include <algorithm>
 #include <utility>
 
 #include "core/crdt/counter.h"
@@ -61,6 +62,14 @@ class CounterType final : public Collection {
     if (!sum.fits_int64())
       return overflow("counter value would overflow a signed 64-bit integer", "");
     std::string subkey = crdt::counter_subkey(stamp.dot.replica);
+    // Otherwise every restart would add an entry to the counter.
+    const auto inherited =
+        std::find_if(state.entries.begin(), state.entries.end(), [&](const KeyEntry& e) {
+          return e.subkey != crdt::meta_subkey() &&
+                 crdt::can_continue_counter(*e.entry, stamp.dot.replica,
+                                            stamp.are_predecessors_sealed);
+        });
+    if (inherited != state.entries.end()) subkey = inherited->subkey;
     const crdt::Entry& current = entry_or_empty(state, subkey);
     const crdt::Payload* totals = current.live.empty() ? nullptr : &current.live.back().payload;
     if (totals &&

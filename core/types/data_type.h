@@ -89,6 +89,8 @@ struct Stamp {
   crdt::Dot dot;
   Hlc hlc;                        // higher than every timestamp in the key
   const crdt::VnodeClock& clock;  // the mutations that the vnode has merged, excluding `dot`
+  // Whether the vnode has every mutation that its earlier generations will ever deliver (D9).
+  bool are_predecessors_sealed = false;
 };
 
 struct WriteContext {

@@ -186,9 +186,9 @@ class RedisType final : public DataType {
       return Edit::rejection(
           {ErrorCode::kBadRequest, Outcome::kRejected, "the command is malformed", ""});
     }
-    const auto& [dot, hlc, clock] = context.stamp;
+    const auto& [dot, hlc, clock, are_predecessors_sealed] = context.stamp;
     KeyEditor editor(key.state);
-    KeyWriter writer(editor, clock, dot, hlc);
+    KeyWriter writer(editor, clock, dot, hlc, are_predecessors_sealed);
     const bool has_tombstone = uses_tombstone(program, key, context.is_sole_owner);
     if (has_tombstone) writer.delete_with_tombstones();
     Edit edit;

@@ -45,7 +45,7 @@ class RegisterType final : public DataType {
 
   Edit apply(KeyMutation& mutation, const LoadedKey& key,
              const WriteContext& context) const override {
-    const auto& [dot, hlc, clock] = context.stamp;
+    const auto& [dot, hlc, clock, unused] = context.stamp;
     const crdt::Entry& current = entry_or_empty(key.state, crdt::kRegisterSubkey);
     VORDB_ASSERT(hlc > current.highest_hlc() || hlc.word == Hlc::kMaxWord,
                  "a write must win against the value that it replaces (D4)");

@@ -19,7 +19,10 @@ class ChangeWriter : Component {
 
   // Returns the identity of the next local mutation, with the timestamp `hlc`.
   types::Stamp next_stamp(Hlc hlc) const {
-    return {{vnode.self, vnode.clock.highest_of(vnode.self) + 1}, hlc, vnode.clock};
+    return {{vnode.self, vnode.clock.highest_of(vnode.self) + 1},
+            hlc,
+            vnode.clock,
+            vnode.durable.status.seals.are_sealed_below(vnode.self)};
   }
   // Commits a local mutation, which is the only way to issue a dot. Adds the dot of `stamp` to the
   // vnode clock, and the changed entries, the request's `result` and the log record to the batch.

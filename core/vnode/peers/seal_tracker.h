@@ -37,6 +37,10 @@ class SealTracker {
   }
   // For each node, the replica ID below which all its replica IDs are sealed.
   const std::map<NodeNumber, crdt::ReplicaId>& sealed_below() const { return sealed_below_; }
+  bool are_sealed_below(const crdt::ReplicaId& id) const {
+    const auto bound = sealed_below_.find(id.node);
+    return bound != sealed_below_.end() && bound->second == id;
+  }
   void set_sealed_below(const crdt::ReplicaId& id) { sealed_below_[id.node] = id; }
 
   bool operator==(const SealTracker&) const = default;

@@ -487,5 +487,42 @@ TEST_CASE("redis: a large key is deleted and purged in steps") {
   }
 }
 
+TEST_CASE("counters: a restarted owner continues its subtotals once it has sealed them (D13)") {
+  RedisOwners owners;
+  VnodeHarness& harness = owners.harness;
+  const auto increment_both = [&] {
+    harness.increment(1, "native", 1);
+    owners.run_everywhere(1, "INCR k");
+  };
+  for (int i = 0; i < 3; ++i) {
+    increment_both();
+    harness.restart(1);
+    harness.quiesce();
+  }
+  CHECK(harness.bucket_entry_count(3, kDefaultCounter) == 1);
+  CHECK(harness.bucket_entry_count(3, owners.bucket) == 2);  // with the summary
+
+  // A disk that has lost its last writes must not continue from its own, lower totals.
+  const MemoryDisk::Records earlier = harness.disk(1).records();
+  increment_both();
+  increment_both();
+  harness.disk(1).records() = earlier;
+  harness.restart(1);
+  increment_both();
+  harness.quiesce();
+  CHECK(harness.counter_value(3, "native") == 6);
+  CHECK(owners.outcome() == "6");
+}
+
+TEST_CASE("redis: only buckets with summaries pay for reading them, also after a restart (R7)") {
+  RedisOwners owners;
+  owners.run_everywhere(1, "SET k v");
+  CHECK(owners.harness.disk(1).point_reads == 0);
+  owners.run_everywhere(1, "DEL k;SADD k x");
+  owners.harness.restart(1);
+  owners.run_everywhere(1, "SADD k y");
+  CHECK(owners.outcome() == "{x y}");
+}
+
 }  // namespace
 }  // namespace vordb::sim

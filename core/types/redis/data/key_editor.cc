@@ -144,6 +144,16 @@ void KeyWriter::reset_subtotals(std::string_view field) {
   }
 }
 
+// Without this, every restart would add a subtotal to the key.
+const KeyEntry* KeyWriter::find_inherited_subtotal(std::string_view prefix, Hlc instance) const {
+  for (const KeyEntry& e : entries_with_prefix(state(), prefix)) {
+    if (is_subtotal(e.subkey) && latest_instance(*e.entry) == instance &&
+        crdt::can_continue_counter(*e.entry, dot_.replica, are_predecessors_sealed_))
+      return &e;
+  }
+  return nullptr;
+}
+
 bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t amount) {
   const Type type = prefix == kStringSubtotalPrefix ? Type::kString : Type::kHash;
   const Hlc instance = instance_for(key);
@@ -167,6 +177,10 @@ bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t a
     if (is_next && is_used) ++index;
   }
   subkey.back() = char(index);
+  if (const KeyEntry* inherited = continued ? nullptr : find_inherited_subtotal(prefix, instance)) {
+    subkey = inherited->subkey;
+    continued = inherited->entry.get();
+  }
   Entry entry = make_superseding_entry(subkey);
   crdt::Payload totals;
   totals.counter_epoch = dot_.counter;  // a new series of totals, which old resets do not affect

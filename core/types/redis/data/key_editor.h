@@ -60,9 +60,15 @@ class KeyEditor {
 class KeyWriter {
  public:
   // `clock` is the set of dots that the vnode has merged, and must not contain `dot` yet. `hlc` is
-  // the mutation's timestamp, and must be higher than every timestamp in the key.
-  KeyWriter(KeyEditor& editor, const crdt::VnodeClock& clock, const crdt::Dot& dot, Hlc hlc)
-      : editor_(editor), clock_(clock), dot_(dot), hlc_(hlc) {}
+  // the mutation's timestamp, and must be higher than every timestamp in the key. With
+  // `are_predecessors_sealed`, increments may continue the subtotals of earlier generations (D13).
+  KeyWriter(KeyEditor& editor, const crdt::VnodeClock& clock, const crdt::Dot& dot, Hlc hlc,
+            bool are_predecessors_sealed = false)
+      : editor_(editor),
+        clock_(clock),
+        dot_(dot),
+        hlc_(hlc),
+        are_predecessors_sealed_(are_predecessors_sealed) {}
 
   const KeyState& state() const { return editor_.state(); }
   // The highest timestamp used so far.
@@ -104,12 +110,14 @@ class KeyWriter {
   void replace_with_tombstone();
   void remove(const KeyEntry& e);
   void reset_subtotals(std::string_view field);
+  const KeyEntry* find_inherited_subtotal(std::string_view prefix, Hlc instance) const;
   void purge_entry(const KeyEntry& e, const KeyView& stable, bool is_hidden_by_other_type);
 
   KeyEditor& editor_;
   const crdt::VnodeClock& clock_;
   const crdt::Dot dot_;
   Hlc hlc_;
+  const bool are_predecessors_sealed_;
   bool has_removed_key_ = false;
   bool uses_tombstones_ = false;
 };
