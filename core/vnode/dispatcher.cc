@@ -234,6 +234,7 @@ void Dispatcher::tick() {
   announcer().tick();
   handoff().advance();
   collector().begin_log_trim();
+  GroupCommitter(*this).spill_if_peer_is_down();
   scrubber().tick();
 }
 

@@ -177,7 +177,8 @@ void ChangeWriter::write_log(const KeyTask& task, const LoggedDot& logged_dot) {
   if (vnode.journaled.is_enabled() && !logged_dot.is_purge &&
       encoded.size() <= turn.env.knobs.vnode.max_journaled_bytes) {
     ++group.journaled_dots;
-    turn.journal.add(vnode.id, logged_dot.dot, encoded);
+    turn.journal.add(vnode.id, logged_dot.dot, encoded,
+                     vnode.log.trimmed_through().get(logged_dot.dot.replica));
     return vnode.journaled.add(
         {logged_dot.dot, turn.journal.segment(), task.hash, affects_data, std::move(encoded)});
   }

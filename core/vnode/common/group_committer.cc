@@ -84,6 +84,14 @@ void GroupCommitter::spill() {
   }
 }
 
+// A checkpoint would spill these records anyway, by which time there would be many more.
+void GroupCommitter::spill_if_peer_is_down() {
+  const auto is_down = [&](NodeNumber peer) { return contains(turn.suspected_peers, peer); };
+  if (!vnode.journaled.records().empty() &&
+      std::any_of(vnode.roles.receivers.begin(), vnode.roles.receivers.end(), is_down))
+    spill();
+}
+
 void GroupCommitter::checkpoint() {
   const uint64_t segment = turn.journal.segment();
   if (vnode.journaled.has_records_before(segment)) vnode.trim_log_in_memory(turn.configuration);

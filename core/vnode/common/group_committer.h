@@ -24,6 +24,8 @@ class GroupCommitter : Component {
   // Returns true if a disk snapshot that is opened now has the whole log and clock as rows. If not,
   // a batch that writes them is in progress, and the caller must wait for it (D20).
   [[nodiscard]] bool require_log_rows();
+  // Stops using the journal if an owner that lacks its records is suspected.
+  void spill_if_peer_is_down();
   // Writes the rows that make the previous segment of the journal unnecessary for this vnode.
   void checkpoint();
   // Erases the data of dropped buckets with the next batch.

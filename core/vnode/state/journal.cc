@@ -23,9 +23,10 @@ constexpr size_t kJournalEntryBytes = 96;
 constexpr uint64_t kMinRangeDeletionRecords = 64;
 
 void append_journal_entry(PlacementId id, const crdt::Dot* dot, std::string_view record,
-                          std::string& entries) {
+                          uint64_t trimmed_through, std::string& entries) {
   MessageWriter out(kJournalEntryBytes + record.size());
   out.write_message(1, [&] {
+    out.write_uint64(5, trimmed_through);
     out.write_bytes(4, record);
     if (dot) write_dot(3, *dot, out);
     out.write_uint64(2, id.partition);
@@ -62,8 +63,8 @@ absl::Status decode_journal(const std::vector<Record>& records, JournalEntries* 
   return absl::OkStatus();
 }
 
-// The journal does not record trims, so this also restores log records that every owner has. They
-// are trimmed again after the first announcements.
+// The journal learns of a trim only with the next dot, so this also restores some log records that
+// every owner has. They are trimmed again after the first announcements.
 absl::Status replay_vnode(PlacementId id, const std::vector<pb::JournalEntry>& entries, Disk& disk,
                           Family family, Batch& batch) {
   const ReadResult rows = disk.read_at_start(stored_vnode_request(id));
@@ -74,11 +75,14 @@ absl::Status replay_vnode(PlacementId id, const std::vector<pb::JournalEntry>& e
   if (!stored.exists || stored.record.dropped())
     return absl::DataLossError("the journal has mutations of a vnode without a state record");
   const crdt::VnodeClock before = stored.clock;
+  crdt::VersionVector trimmed;
+  for (const pb::JournalEntry& entry : entries)
+    trimmed.raise(from_pb(entry.dot().replica()), entry.trimmed_through());
   DotLog log(id);
   for (const pb::JournalEntry& entry : entries) {
     const crdt::Dot dot = from_pb(entry.dot());
     if (dot.counter == 0 || dot.counter > crdt::kMaxDotCounter ||
-        !log.write_encoded(dot, entry.record(), family, batch))
+        (!trimmed.covers(dot) && !log.write_encoded(dot, entry.record(), family, batch)))
       return absl::DataLossError("corrupt journal record: invalid entry");
     stored.clock.add(dot);
   }
@@ -90,12 +94,14 @@ absl::Status replay_vnode(PlacementId id, const std::vector<pb::JournalEntry>& e
 
 }  // namespace
 
-void Journal::add(PlacementId id, const crdt::Dot& dot, std::string_view record) {
-  append_journal_entry(id, &dot, record, entries_);
+void Journal::add(PlacementId id, const crdt::Dot& dot, std::string_view record,
+                  uint64_t trimmed_through) {
+  append_journal_entry(id, &dot, record, trimmed_through, entries_);
 }
 
 void Journal::add_drop(PlacementId id) {
-  if (!empty()) append_journal_entry(id, /*dot=*/nullptr, /*record=*/{}, entries_);
+  if (!empty())
+    append_journal_entry(id, /*dot=*/nullptr, /*record=*/{}, /*trimmed_through=*/0, entries_);
 }
 
 void Journal::tick() {

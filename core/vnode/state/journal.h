@@ -25,7 +25,9 @@ namespace vordb::vnode {
 class Journal {
  public:
   // Adds a dot and its encoded pb::DotRecord. The dot's entries must be committed in this turn.
-  void add(PlacementId id, const crdt::Dot& dot, std::string_view record);
+  // `trimmed_through` is the counter up to which the log of the dot's replica has been trimmed.
+  void add(PlacementId id, const crdt::Dot& dot, std::string_view record,
+           uint64_t trimmed_through = 0);
   // Cancels the earlier entries of a vnode that is erased in this turn.
   void add_drop(PlacementId id);
 

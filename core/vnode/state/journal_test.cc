@@ -100,6 +100,19 @@ TEST_CASE("journal: a crash around any checkpoint keeps the clock and the unackn
   }
 }
 
+TEST_CASE("journal: a replay does not restore the log records that were trimmed before a write") {
+  VnodeHarness harness(3);
+  harness.quiesce();
+  add_elements(harness, 5);
+  harness.deliver_all();
+  harness.quiesce();
+  add_elements(harness, 2);
+  const crdt::VnodeClock clock = harness.vnode(1).durable_clock();
+  harness.restart(1);
+  CHECK(harness.vnode(1).durable_clock() == clock);
+  CHECK(harness.records(1, Table::kDots) == 2);
+}
+
 TEST_CASE("journal: a write in the turn of a checkpoint survives the next checkpoint") {
   Journal journal;
   sim::MemoryDisk disk;
