@@ -28,6 +28,11 @@ bool awaits_peers(const vnode::Vnode& vnode, const std::vector<NodeNumber>& susp
   });
 }
 
+// A vnode that has handed off its data remains in the set, but no longer hears from the owners.
+bool replicates(const vnode::Vnode& vnode) {
+  return !vnode.roles().peers.empty() && !vnode.is_dropped();
+}
+
 }  // namespace
 
 void VnodeSet::reset(const StartupState& start_state) {
@@ -273,7 +278,7 @@ bool VnodeSet::is_idle() const {
 bool VnodeSet::is_converged(const Configuration& configuration) const {
   bool all = true;
   vnodes_.for_each([&](const vnode::Vnode& vnode) {
-    all = all && (vnode.roles().peers.empty() || vnode.is_converged(configuration));
+    all = all && (!replicates(vnode) || vnode.is_converged(configuration));
   });
   return all;
 }
@@ -298,7 +303,6 @@ void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) c
 
 void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uint64_t now_ms,
                       uint64_t initial_lag_ms) const {
-  stats.vnodes = uint32_t(vnodes_.size());
   stats.keys_purged = metrics.keys_purged;
   stats.spilled_records = metrics.spilled_records;
   stats.scrub_ranges = metrics.scrub.matched_ranges;
@@ -317,6 +321,7 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uin
   vnodes_.for_each([&](const vnode::Vnode& vnode) {
     const vnode::Roles& roles = vnode.roles();
     const bool receiving = roles.is_pending_owner && !roles.is_owner;
+    stats.vnodes += !vnode.is_dropped();
     stats.corrupt_vnodes += vnode.is_corrupt() && !vnode.is_dropped();
     stats.moving_vnodes += roles.move_epoch != 0 && roles.is_serving();
     stats.receiving_vnodes += receiving;
@@ -329,7 +334,7 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uin
     stats.journaled_records += vnode.state().journaled.records().size();
     stats.uncollected_entries += vnode.due_entries();
     stats.scrubbing_vnodes += vnode.is_scrubbing();
-    if (roles.peers.empty()) return;
+    if (!replicates(vnode)) return;
     uint64_t max_dots = 0;
     for (const auto& [node, dots] : vnode.unacknowledged_dots()) {
       stats.peers[node].unacknowledged_dots += dots;

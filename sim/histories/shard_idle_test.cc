@@ -219,4 +219,15 @@ TEST_CASE("idle: divergence between two owners is detected without any traffic")
   CHECK(idle.sum(&ShardStats::scrub_differences) == 1);
 }
 
+TEST_CASE("idle: vnodes that were handed off count neither as replicas nor as lag") {
+  Idle idle;
+  for (int i = 0; i < 50; ++i) idle.execute(0, Operation::kPut, "k" + std::to_string(i));
+  idle.harness.add_node();
+  idle.harness.run_for(90'000);
+  REQUIRE(idle.sum(&ShardStats::moving_vnodes) + idle.sum(&ShardStats::draining_vnodes) == 0);
+  CHECK(idle.sum(&ShardStats::vnodes) == 3 * idle.harness.options.ring_size);
+  for (size_t node = 0; node < idle.harness.nodes(); ++node)
+    CHECK(idle.harness.shard(node).stats(idle.harness.now_ms()).stable_lag_ms < 5000);
+}
+
 }  // namespace shard_idle_test

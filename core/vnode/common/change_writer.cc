@@ -108,7 +108,7 @@ void ChangeWriter::move_gc_queue_row(const std::string& name, std::optional<Hlc>
   if (before == after) return;
   // A renewal of a TTL keeps its row, which the sweep moves when it becomes due. A key that is
   // renewed with every write then costs one row per TTL period instead of two per write.
-  if (before && after && *before<*after&& * before> vnode.time.last()) return;
+  if (before && after && vnode.time.last() < *before && *before < *after) return;
   const auto row = [&](Hlc due) {
     return record_key(vnode.id, Table::kGcQueue, gc_queue_name(due, name));
   };
