@@ -216,9 +216,12 @@ void LoadTarget::check_replicas(const std::vector<BucketLoad>& loads) {
     const int64_t quorum = std::max({bucket.write_quorum(), bucket.read_quorum(), int64_t{1}});
     if (replica_count(bucket, members) - missing_count < quorum)
       fail(fmt::format("the bucket {} needs {} replicas of every key", bucket.name(), quorum));
-    // Keys that only a missing member has would not be listed, and would return with that member.
+  }
+  // Keys that only a missing member has would not be listed, and would return with that member.
+  for (const BucketLoad& load : loads) {
+    const std::string& name = load.config.name();
     if (options_.replace && retained_bucket(load.config) && !is_redis(load.config))
-      fail(fmt::format("deleting the keys of the bucket {} needs every member", bucket.name()));
+      fail(fmt::format("deleting the keys of the bucket {} needs every member", name));
   }
 }
 
