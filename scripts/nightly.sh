@@ -84,7 +84,7 @@ step_rocksdb() {
     echo "skipped: set NIGHTLY_ROCKSDB_ROOT to the prefix of another RocksDB"
     return
   fi
-  VORDB_ROCKSDB_ROOT=$NIGHTLY_ROCKSDB_ROOT build other-rocksdb &&
+  ROCKSDB_ROOT=$NIGHTLY_ROCKSDB_ROOT build other-rocksdb &&
     limited 7200 ctest --test-dir build/other-rocksdb -L '^(io|server|properties)$' -LE '^long$' \
       -j "$jobs" --timeout 1200 --output-on-failure --no-tests=error
 }

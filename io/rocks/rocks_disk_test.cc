@@ -16,6 +16,7 @@
 #include <thread>
 
 #include <doctest/doctest.h>
+#include <utility>
 
 #include "io/rocks/read_pool.h"
 #include "io/rocks/rocks_options.h"
@@ -98,9 +99,9 @@ TEST_CASE("rocks: a first open that was interrupted is finished by the next") {
   {
     rocksdb::Options options;
     options.create_if_missing = true;
-    rocksdb::DB* raw = nullptr;
+    vordb::io::OpenedDatabase raw = nullptr;
     REQUIRE(rocksdb::DB::Open(options, temp.path(), &raw).ok());
-    const std::unique_ptr<rocksdb::DB> db(raw);
+    const std::unique_ptr<rocksdb::DB> db(std::move(raw));
     rocksdb::ColumnFamilyHandle* family = nullptr;
     REQUIRE(db->CreateColumnFamily({}, "meta", &family).ok());
     db->DestroyColumnFamilyHandle(family);
@@ -117,12 +118,12 @@ TEST_CASE("rocks: a database of another application is rejected and left unchang
   TempDir temp;
   rocksdb::Options options;
   options.create_if_missing = true;
-  rocksdb::DB* raw = nullptr;
+  vordb::io::OpenedDatabase raw = nullptr;
   REQUIRE(rocksdb::DB::Open(options, temp.path(), &raw).ok());
   rocksdb::ColumnFamilyHandle* family = nullptr;
   REQUIRE(raw->CreateColumnFamily({}, "theirs", &family).ok());
   raw->DestroyColumnFamilyHandle(family);
-  delete raw;
+  std::unique_ptr<rocksdb::DB>(std::move(raw)).reset();
   const auto store = RocksStore::open(small_store_options(temp.path(), 3), nullptr);
   CHECK(absl::IsFailedPrecondition(store.status()));
   std::vector<std::string> names;

@@ -139,12 +139,12 @@ absl::StatusOr<uint64_t> oldest_needed_log(const RocksStoreOptions& options) {
   const std::vector<rocksdb::ColumnFamilyDescriptor> descriptors = {
       {rocksdb::kDefaultColumnFamilyName, family_options(options)}};
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* raw = nullptr;
+  OpenedDatabase raw = nullptr;
   const rocksdb::Status opened =
       rocksdb::DB::OpenForReadOnly(probe, options.directory, descriptors, &handles, &raw);
   if (opened.IsCorruption()) return absl::DataLossError(opened.ToString());
   if (!opened.ok()) return absl::UnavailableError(opened.ToString());
-  const std::unique_ptr<rocksdb::DB> db(raw);
+  const std::unique_ptr<rocksdb::DB> db(std::move(raw));
   for (rocksdb::ColumnFamilyHandle* handle : handles)
     db->DestroyColumnFamilyHandle(handle).PermitUncheckedError();
   uint64_t oldest = 0;

@@ -6,8 +6,10 @@
 #include <filesystem>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "io/rocks/rocks_options.h"
 #include "io/testing/files.h"
 #include "rocksdb/db.h"
 #include "rocksdb/write_batch.h"
@@ -33,9 +35,9 @@ WrittenLog write_log(const std::vector<size_t>& value_bytes, bool recyclable = f
   // This recovery mode is compatible with recycled log files.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kSkipAnyCorruptedRecords;
   options.recycle_log_file_num = recyclable ? 1 : 0;
-  rocksdb::DB* raw = nullptr;
+  vordb::io::OpenedDatabase raw = nullptr;
   REQUIRE(rocksdb::DB::Open(options, temp.path(), &raw).ok());
-  const std::unique_ptr<rocksdb::DB> db(raw);
+  const std::unique_ptr<rocksdb::DB> db(std::move(raw));
   WrittenLog log;
   std::unique_ptr<rocksdb::LogFile> file;
   for (size_t record = 0; record < value_bytes.size(); ++record) {

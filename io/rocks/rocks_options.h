@@ -2,10 +2,14 @@
 // RocksDB's defaults.
 #pragma once
 
+#include <memory>
+#include <type_traits>
+
 #include "io/rocks/rocks_store.h"
 #include "rocksdb/version.h"
 
 namespace rocksdb {
+class DB;
 struct DBOptions;
 struct ColumnFamilyOptions;
 }  // namespace rocksdb
@@ -16,6 +20,10 @@ namespace vordb::io {
 constexpr bool rocksdb_older_than(int major, int minor) {
   return ROCKSDB_MAJOR < major || (ROCKSDB_MAJOR == major && ROCKSDB_MINOR < minor);
 }
+
+// The result parameter of rocksdb::DB::Open(). Move it into a std::unique_ptr.
+using OpenedDatabase =
+    std::conditional_t<rocksdb_older_than(11, 0), rocksdb::DB*, std::unique_ptr<rocksdb::DB>>;
 
 // Records of at least this size are stored in blob files.
 inline constexpr size_t kMinBlobBytes = 32 << 10;

@@ -218,7 +218,7 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
   descriptors.reserve(names.size());
   for (const std::string& name : names) descriptors.emplace_back(name, family);
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
-  rocksdb::DB* db = nullptr;
+  OpenedDatabase db = nullptr;
   const auto listener = std::make_shared<CorruptionListener>(kDataFamilyPrefix);
   rocksdb::DBOptions database = database_options(options_);
   database.env = env_.get();
@@ -231,10 +231,10 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
   const rocksdb::Status opened =
       rocksdb::DB::Open(database, options_.directory, descriptors, &handles, &db);
   if (!opened.ok()) return open_error(opened);
-  db_.reset(db);
-  monitor_->update_debt(*db);
+  db_ = std::unique_ptr<rocksdb::DB>(std::move(db));
+  monitor_->update_debt(*db_);
   families_ =
-      std::make_unique<RocksFamilySet>(*db, handles, options_.column_families, family, listener);
+      std::make_unique<RocksFamilySet>(*db_, handles, options_.column_families, family, listener);
   if (!families_->has_unknown_family()) return absl::OkStatus();
   return absl::FailedPreconditionError(
       absl::StrCat(options_.directory, " holds a RocksDB database that is not a VorDB store"));
