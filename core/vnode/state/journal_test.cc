@@ -241,6 +241,32 @@ TEST_CASE("journal: a dot that is still being merged is not repaired, which woul
   CHECK(harness.records(1, Table::kDots) == 0);
 }
 
+TEST_CASE("journal: a deleted Redis key keeps its tombstone while its record is in memory (R6)") {
+  VnodeHarness harness(2);
+  const BucketId redis = harness.create_bucket(BucketType::kRedis);
+  for (const NodeNumber node : {1, 2}) harness.apply_configuration(node);
+  harness.quiesce();
+  harness.redis_write(1, redis, "SET k v");
+  harness.run_until_idle(1);
+  harness.deliver_all();
+  // Node 2 misses too many writes for unsolicited gossip, which would spill the log.
+  harness.redis_write(1, redis, "DEL k");
+  add_elements(harness, 20);
+  const uint64_t deleted_ms = harness.now_ms(1);
+  for (int i = 0; i < 4; ++i) {
+    harness.put(2, "advances the stable time", "v");
+    harness.run_rounds(1, [](const auto& packet, const auto&) { return packet.to == 1; });
+  }
+  harness.sweep(1);
+  harness.run_until_idle(1);
+  REQUIRE(harness.vnode(1).stable_time().ms() > deleted_ms);
+  REQUIRE(harness.records(1, Table::kDots) == 0);
+  CHECK(harness.bucket_entry_count(1, redis) == 1);
+  harness.quiesce();
+  harness.sweep_all();
+  CHECK(harness.bucket_entry_count(1, redis) == 0);
+}
+
 TEST_CASE("garbage collection queue: renewals of a TTL share one row, and the key still expires") {
   VnodeHarness harness(3);
   const BucketId redis = harness.create_bucket(BucketType::kRedis);
