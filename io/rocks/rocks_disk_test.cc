@@ -101,7 +101,7 @@ TEST_CASE("rocks: a first open that was interrupted is finished by the next") {
     options.create_if_missing = true;
     vordb::io::OpenedDatabase raw = nullptr;
     REQUIRE(rocksdb::DB::Open(options, temp.path(), &raw).ok());
-    const std::unique_ptr<rocksdb::DB> db(std::move(raw));
+    const std::unique_ptr<rocksdb::DB> db = vordb::io::take_database(raw);
     rocksdb::ColumnFamilyHandle* family = nullptr;
     REQUIRE(db->CreateColumnFamily({}, "meta", &family).ok());
     db->DestroyColumnFamilyHandle(family);
@@ -123,7 +123,7 @@ TEST_CASE("rocks: a database of another application is rejected and left unchang
   rocksdb::ColumnFamilyHandle* family = nullptr;
   REQUIRE(raw->CreateColumnFamily({}, "theirs", &family).ok());
   raw->DestroyColumnFamilyHandle(family);
-  std::unique_ptr<rocksdb::DB>(std::move(raw)).reset();
+  vordb::io::take_database(raw).reset();
   const auto store = RocksStore::open(small_store_options(temp.path(), 3), nullptr);
   CHECK(absl::IsFailedPrecondition(store.status()));
   std::vector<std::string> names;

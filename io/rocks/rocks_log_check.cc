@@ -144,7 +144,7 @@ absl::StatusOr<uint64_t> oldest_needed_log(const RocksStoreOptions& options) {
       rocksdb::DB::OpenForReadOnly(probe, options.directory, descriptors, &handles, &raw);
   if (opened.IsCorruption()) return absl::DataLossError(opened.ToString());
   if (!opened.ok()) return absl::UnavailableError(opened.ToString());
-  const std::unique_ptr<rocksdb::DB> db(std::move(raw));
+  const std::unique_ptr<rocksdb::DB> db = take_database(raw);
   for (rocksdb::ColumnFamilyHandle* handle : handles)
     db->DestroyColumnFamilyHandle(handle).PermitUncheckedError();
   uint64_t oldest = 0;

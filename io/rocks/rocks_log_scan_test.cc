@@ -37,7 +37,7 @@ WrittenLog write_log(const std::vector<size_t>& value_bytes, bool recyclable = f
   options.recycle_log_file_num = recyclable ? 1 : 0;
   vordb::io::OpenedDatabase raw = nullptr;
   REQUIRE(rocksdb::DB::Open(options, temp.path(), &raw).ok());
-  const std::unique_ptr<rocksdb::DB> db(std::move(raw));
+  const std::unique_ptr<rocksdb::DB> db = vordb::io::take_database(raw);
   WrittenLog log;
   std::unique_ptr<rocksdb::LogFile> file;
   for (size_t record = 0; record < value_bytes.size(); ++record) {

@@ -11,6 +11,7 @@
 #include "io/rocks/family_usage.h"
 #include "io/rocks/read_failures.h"
 #include "rocksdb/cache.h"
+#include "rocksdb/db.h"
 #include "rocksdb/env.h"
 #include "rocksdb/filter_policy.h"
 #include "rocksdb/options.h"
@@ -52,6 +53,10 @@ uint64_t thread_count(uint64_t wanted, uint64_t affordable, uint64_t min, uint64
 }  // namespace
 
 // These threads mostly wait for the device.
+std::unique_ptr<rocksdb::DB> take_database(OpenedDatabase& opened) {
+  return std::unique_ptr<rocksdb::DB>(std::exchange(opened, nullptr));
+}
+
 size_t read_thread_count(const RocksStoreOptions& options) {
   return thread_count(2 * options.cpus, options.max_open_files / 16, 2, 32);
 }

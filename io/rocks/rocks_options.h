@@ -21,9 +21,12 @@ constexpr bool rocksdb_older_than(int major, int minor) {
   return ROCKSDB_MAJOR < major || (ROCKSDB_MAJOR == major && ROCKSDB_MINOR < minor);
 }
 
-// The result parameter of rocksdb::DB::Open(). Move it into a std::unique_ptr.
+// The result parameter of rocksdb::DB::Open(). Pass it to take_database() afterwards.
 using OpenedDatabase =
     std::conditional_t<rocksdb_older_than(11, 0), rocksdb::DB*, std::unique_ptr<rocksdb::DB>>;
+
+// Takes ownership of `opened`, and leaves it null.
+std::unique_ptr<rocksdb::DB> take_database(OpenedDatabase& opened);
 
 // Records of at least this size are stored in blob files.
 inline constexpr size_t kMinBlobBytes = 32 << 10;

@@ -231,7 +231,7 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
   const rocksdb::Status opened =
       rocksdb::DB::Open(database, options_.directory, descriptors, &handles, &db);
   if (!opened.ok()) return open_error(opened);
-  db_ = std::unique_ptr<rocksdb::DB>(std::move(db));
+  db_ = take_database(db);
   monitor_->update_debt(*db_);
   families_ =
       std::make_unique<RocksFamilySet>(*db_, handles, options_.column_families, family, listener);
