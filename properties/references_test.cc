@@ -47,7 +47,7 @@ std::vector<std::string> words(absl::string_view text, absl::string_view extra) 
 }
 
 bool is_rule_number(absl::string_view word) {
-  return (word.size() == 2 || word.size() == 3) && absl::StrContains("CDI", word[0]) &&
+  return (word.size() == 2 || word.size() == 3) && absl::StrContains("CDHI", word[0]) &&
          word.find_first_not_of("0123456789", 1) == word.npos;
 }
 

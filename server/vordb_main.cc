@@ -1,6 +1,6 @@
 // vordb: the server. Reads the settings, locks the data directory and serves until SIGTERM or
-// SIGINT, then drains the requests in flight and exits. A second signal ends the drain. SIGHUP
-// reloads the settings.
+// SIGINT, then hands over its home replicas, drains the requests in flight and exits. A second
+// signal ends the drain. SIGHUP reloads the settings.
 //
 // Exit status: 0 clean shutdown, 1 startup failure, 2 invalid settings, 74 disk failure or stall.
 #include <fmt/format.h>
@@ -267,7 +267,12 @@ void shut_down(int signal, io::Runtime& runtime, spdlog::logger& log) {
     notify_service_manager("EXTEND_TIMEOUT_USEC=60000000");
   };
   int second_signal = 0;
-  const auto is_interrupted = [&] { return (second_signal = take_stop_signal()) != 0; };
+  const auto is_interrupted = [&] {
+    return second_signal != 0 || (second_signal = take_stop_signal()) != 0;
+  };
+  if (const absl::Status status = runtime.hand_over(is_interrupted); !status.ok()) {
+    log.warn("cannot hand over the home replicas of Redis keys: {}", std::string(status.message()));
+  }
   if (runtime.drain(kDrainMs, on_extended, is_interrupted)) return;
   if (second_signal != 0) {
     log.warn("{} during the shutdown: abandoning the requests in flight",

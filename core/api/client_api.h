@@ -45,6 +45,7 @@ struct ClientRequest {
   bool all_replicas = false;     // get and list_keys: wait for every reachable replica
   bool is_resp3 = false;         // Redis: encode the replies in RESP3 instead of RESP2
   bool returns_data = false;     // Redis: the write also requires the permission `read`
+  bool allows_stale = false;     // Redis: any replica may serve the read, not only the home
   bool replaces_bucket = false;  // create_bucket: first deletes a Redis bucket of this name
   std::string bucket;            // empty: the default bucket of the operation's type
   std::string key;               // Redis: the result of redis::stored_key()
@@ -62,8 +63,8 @@ struct ClientRequest {
   // For create_bucket. A replication_n or quorum of 0 selects the node's default.
   BucketConfig config;
   VORDB_FIELDS(ClientRequest, client, connection, user, operation, is_generic_get, all_replicas,
-               is_resp3, returns_data, replaces_bucket, bucket, key, value, elements, amount,
-               context, request_token, expires_at_ms, w, r, limit, after, config)
+               is_resp3, returns_data, allows_stale, replaces_bucket, bucket, key, value, elements,
+               amount, context, request_token, expires_at_ms, w, r, limit, after, config)
 };
 
 // The effect of a request, as far as it is known.
@@ -98,13 +99,22 @@ const char* tcp_code(ErrorCode code);
 // Returns the error's name in HTTP, such as "bad_request".
 const char* http_error_code(ErrorCode code);
 
+// What a replica's rejection tells the coordinator about that replica. Clients never see it. These
+// values are sent between nodes.
+enum class ReplicaProblem : uint8_t {
+  kNone,
+  kStale,   // it lacks writes that another replica may have
+  kFailed,  // its disk or clock is faulty
+};
+
 struct ClientError {
   ErrorCode code = ErrorCode::kBadRequest;
   Outcome outcome = Outcome::kRejected;
   std::string message;             // the problem; contains no user data
   std::string hint;                // the remedy, or empty
   std::string expected_type = {};  // for kTypeMismatch: the bucket's type
-  VORDB_FIELDS(ClientError, code, outcome, message, hint, expected_type)
+  ReplicaProblem problem = ReplicaProblem::kNone;
+  VORDB_FIELDS(ClientError, code, outcome, message, hint, expected_type, problem)
 };
 
 // Returns an error that guarantees that the request was not and will not be applied.

@@ -6,7 +6,8 @@
 // of a placement. An entry is the unit of storage within a key, and is identified by a subkey. A
 // dot is the unique ID of a mutation. `partition_version` is the version of the partition's owner
 // sets that the coordinator used for the request (C11).
-// Rules such as C11 are in docs/internals/membership.md, and those such as D14 in replication.md.
+// Rules such as C11 are in docs/internals/membership.md, those such as D14 in replication.md, and
+// those such as H2 in homes.md.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +20,7 @@
 
 #include "core/api/addressing.h"
 #include "core/api/client_api.h"
+#include "core/api/home.h"
 #include "core/api/peer_health.h"
 #include "core/api/service_level.h"
 #include "core/api/users.h"
@@ -28,6 +30,7 @@
 #include "core/crdt/dot.h"
 #include "core/crdt/hlc.h"
 #include "core/crdt/version_vector.h"
+#include "core/crdt/vnode_clock.h"
 
 namespace vordb {
 
@@ -53,6 +56,7 @@ struct KeyMutation {
   // Whether that also requires the owner to have the writes in `node_context`, as for a removal.
   bool checks_node_context = false;
   bool has_read_first = false;  // the coordinator has reacted to KeyMutationReply::needs_read
+  HomeRole home_role = HomeRole::kNone;
   PlacementId placement;
   BucketId bucket = 0;
   uint64_t key_hash = 0;  // ring_hash(bucket, key)
@@ -76,9 +80,9 @@ struct KeyMutation {
   std::shared_ptr<const CausalToken> node_context;  // null: no writes
   VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, is_resp3,
                digest_covers_all_members, uses_node_context, checks_node_context, has_read_first,
-               placement, bucket, key_hash, operation, key, value, elements, amount, now_ms,
-               causal_context, request_token, timeout_ms, expires_at_ms, member_digest, min_hlc,
-               node_context)
+               home_role, placement, bucket, key_hash, operation, key, value, elements, amount,
+               now_ms, causal_context, request_token, timeout_ms, expires_at_ms, member_digest,
+               min_hlc, node_context)
 };
 
 // Vnode -> coordinator: the result of a KeyMutation.
@@ -98,11 +102,14 @@ struct KeyMutationReply {
   std::string result;  // for a Redis write: the RESP-encoded replies to its commands
   // Not a result: the mutation needs further steps, and the coordinator should keep waiting.
   bool is_in_progress = false;
-  // With `needs_read`, a vnode returns the mutation to a coordinator on its own node, which may
-  // have kept no copy.
+  // For a Redis no-op that follows a quorum read: the entries on which the result depends although
+  // that read did not return them (H7).
+  std::vector<std::string> unconfirmed_subkeys = {};
+  // With `needs_read` or a HomeRole, a vnode returns a rejected mutation to a coordinator on its
+  // own node, which may have kept no copy.
   Box<KeyMutation> mutation;
   VORDB_FIELDS(KeyMutationReply, op, error, timestamp_ms, context, node, dot, has_version_changed,
-               needs_read, result, is_in_progress, mutation)
+               needs_read, result, is_in_progress, unconfirmed_subkeys, mutation)
 };
 
 // Selects the set elements or hash fields ("members") of a Redis key that a vnode loads with a
@@ -138,9 +145,11 @@ struct KeyRead {
   MemberScan scan = MemberScan::kNone;
   std::shared_ptr<const CausalToken> causal_context;
   uint64_t max_bytes = 0;  // if the result is larger, only its size is returned; 0: no limit
+  HomeRole home_role = HomeRole::kNone;
   bool is_whole_key() const { return subkeys.empty() && limit == 0 && !after; }
   VORDB_FIELDS(KeyRead, op, from, shard, partition_version, placement, bucket, key_hash, key,
-               subkeys, after, limit, now_ms, single_replica, scan, causal_context, max_bytes)
+               subkeys, after, limit, now_ms, single_replica, scan, causal_context, max_bytes,
+               home_role)
 };
 
 // Vnode -> coordinator: the result of a KeyRead.
@@ -175,7 +184,10 @@ struct KeyList {
   std::string after;    // the last key of the previous page (not a cursor); empty: first page
   uint32_t limit = 0;   // maximum number of keys
   uint64_t now_ms = 0;  // the time at which expiry is evaluated
-  VORDB_FIELDS(KeyList, op, from, shard, placement, bucket, after, limit, now_ms)
+  HomeRole home_role = HomeRole::kNone;
+  uint64_t partition_version = 0;  // checked only for a fallback
+  VORDB_FIELDS(KeyList, op, from, shard, placement, bucket, after, limit, now_ms, home_role,
+               partition_version)
 };
 
 struct KeyListReply {
@@ -219,6 +231,28 @@ struct KeyAck {
   VORDB_FIELDS(KeyAck, op, node, source, is_rejected)
 };
 
+// Vnode -> vnode: request a HomeStatus. The home sends it to pass its barrier (H2), and a stopping
+// owner to learn whether the home has done so (H5). It is ignored until the receiver uses the
+// configuration of `home_epoch`.
+struct HomeProbe {
+  NodeNumber from = 0;  // set by the receiver
+  PlacementId placement;
+  uint64_t id = 0;  // echoed in the response
+  uint64_t home_epoch = 0;
+  VORDB_FIELDS(HomeProbe, from, placement, id, home_epoch)
+};
+
+struct HomeStatus {
+  NodeNumber from = 0;  // set by the receiver
+  PlacementId placement;
+  uint64_t id = 0;
+  crdt::VnodeClock clock = {};  // includes all mutations that preceded the probe
+  Hlc hlc = {};                 // the highest timestamp that the sender has used
+  // Set if the sender is the home, and needs nothing more from the receiver: its home epoch.
+  std::optional<uint64_t> ready_epoch = {};
+  VORDB_FIELDS(HomeStatus, from, placement, id, clock, hlc, ready_epoch)
+};
+
 // Coordinator -> the key's shard on the same node: add the writes that a reply shows to the node
 // context (D19). The shard then returns this message to the coordinator.
 struct Observation {
@@ -256,6 +290,7 @@ struct ClusterChange {
     kReplace,
     kForceSingleNode,  // continue as a single-node cluster after a majority is lost
     kUser,             // create, modify or delete a user
+    kStop,             // hand over this node's home replicas, because its process is about to exit
   };
   Kind kind = Kind::kJoin;
   uint64_t request = 0;      // request ID, echoed in the reply
@@ -316,6 +351,20 @@ struct ServiceLevelChanged {
   VORDB_FIELDS(ServiceLevelChanged, service)
 };
 
+// Membership -> every shard: the process is about to exit (H5).
+struct NodeStopping {
+  bool is_stopping = true;
+  VORDB_FIELDS(NodeStopping, is_stopping)
+};
+
+// Driver -> membership: the outbound connection to `address` was opened, or has failed.
+struct LinkChanged {
+  std::string address;
+  bool is_open = false;
+  uint64_t start_id = 0;  // if open: the ID of the process at the other end
+  VORDB_FIELDS(LinkChanged, address, is_open, start_id)
+};
+
 // Every shard -> membership, periodically: the progress of the shard's vnodes (C19, C22).
 struct ShardReport {
   uint16_t shard = 0;
@@ -334,18 +383,29 @@ struct ShardReport {
   std::vector<uint16_t> drained_partitions;
   bool has_data = false;        // some vnode stores data that has not been deleted
   bool has_corruption = false;  // a vnode or the disk has detected corruption
+
+  // ---- for the placements that have a Redis database (H5)
+  bool is_stopping = false;      // the shard has received NodeStopping
+  bool awaits_handover = false;  // while stopping: a home is local, or still needs this node
+  bool is_catching_up = false;   // a vnode may lack many writes
+  // While stopping, the homes to give away. Otherwise those to claim.
+  std::vector<HomeMove> home_moves = {};
+  std::vector<BucketId> written_databases = {};  // the unopened databases that have data (H9)
+
+  bool operator==(const ShardReport&) const = default;
   VORDB_FIELDS(ShardReport, shard, shards, epoch, is_paused, caught_up_vnodes, drained_partitions,
-               has_data, has_corruption)
+               has_data, has_corruption, is_stopping, awaits_handover, is_catching_up, home_moves,
+               written_databases)
 };
 
-using Message =
-    std::variant<KeyMutation, KeyMutationReply, KeyRead, KeyReadReply, KeyList, KeyListReply,
-                 KeyPush, KeyAck, BucketChange, BucketChangeReply, ConfigurationChosen,
-                 ConfigurationInUse, PeerHealth, MemberEndpoints, ClockStatus, NodeRejoined,
-                 ServiceLevelChanged, ShardReport, Observation>;
+using Message = std::variant<KeyMutation, KeyMutationReply, KeyRead, KeyReadReply, KeyList,
+                             KeyListReply, KeyPush, KeyAck, BucketChange, BucketChangeReply,
+                             ConfigurationChosen, ConfigurationInUse, PeerHealth, MemberEndpoints,
+                             ClockStatus, NodeRejoined, ServiceLevelChanged, ShardReport,
+                             Observation, HomeProbe, HomeStatus, NodeStopping, LinkChanged>;
 
 // A message and its destination. `node` 0 is this node. Only messages between coordinators and
-// vnodes may be addressed to another node.
+// vnodes, HomeProbe and HomeStatus may be addressed to another node.
 struct Envelope {
   ActorId to;
   Message message;

@@ -20,7 +20,11 @@ struct PeerHealth {
   // Nodes that are running but cannot store data from this node: they do not receive its messages,
   // their disk is stalled, or they are quarantined because their timestamps are too far ahead.
   std::vector<NodeNumber> blocked_nodes;
-  // Nodes that are expected to respond late: they are starting, or their disk was slow recently.
+  // Nodes that would not receive a request: the connection to them is closed, or they are starting.
+  // A crashed process is offline at once, but suspected only after several heartbeat intervals.
+  std::vector<NodeNumber> offline_nodes;
+  // Nodes that are expected to respond late or to exit: they are starting or stopping, or their
+  // disk was slow recently.
   std::vector<NodeNumber> slow_nodes;
   // Pairs of unsuspected members in which at least one cannot reach the other.
   std::vector<Link> broken_links;
@@ -28,6 +32,10 @@ struct PeerHealth {
   bool is_suspected(NodeNumber node) const {
     return std::binary_search(suspected_nodes.begin(), suspected_nodes.end(), node);
   }
+  bool is_offline(NodeNumber node) const {
+    return std::binary_search(offline_nodes.begin(), offline_nodes.end(), node);
+  }
+  bool is_available(NodeNumber node) const { return !is_suspected(node) && !is_offline(node); }
   bool is_slow(NodeNumber node) const {
     return std::binary_search(slow_nodes.begin(), slow_nodes.end(), node);
   }
@@ -36,7 +44,7 @@ struct PeerHealth {
   }
 
   bool operator==(const PeerHealth&) const = default;
-  VORDB_FIELDS(PeerHealth, suspected_nodes, blocked_nodes, slow_nodes, broken_links)
+  VORDB_FIELDS(PeerHealth, suspected_nodes, blocked_nodes, offline_nodes, slow_nodes, broken_links)
 };
 
 }  // namespace vordb

@@ -171,6 +171,24 @@ void submit_request(ConfigOperation operation, const Requester& requester, Conte
   ctx.config_log.submit(std::move(operation), requester, ctx);
 }
 
+// With two members, the unreachable one may be writing to an unopened database (H9).
+std::optional<ClientError> check_unopened_database(const BucketChange& change, const Context& ctx) {
+  const Bucket* database = ctx.config().unopened_database(change.config.name);
+  const PeerHealth& health = ctx.liveness.detector().peer_health();
+  if (!database || change.kind == BucketChange::Kind::kDelete ||
+      change.config == database->config || !has_single_acceptor(ctx.config()))
+    return std::nullopt;
+  const bool changes_settings = change.config.replication_n != 0;
+  for (const Member& m : ctx.config().members) {
+    if (!ctx.node.is_peer(m) || health.is_available(m.node)) continue;
+    if (!changes_settings && ctx.liveness.has_majority(ctx)) continue;
+    return ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
+                       m.node_id + " is unreachable, and may be using this database",
+                       "retry when both members are running"};
+  }
+  return std::nullopt;
+}
+
 // Executes a command on a member, once it has passed all checks.
 void execute_command(const ClusterChange& change, Context& ctx) {
   using Kind = ClusterChange::Kind;
@@ -194,8 +212,13 @@ void Commands::receive(BucketChange change, Context& ctx) {
                    : change.kind == BucketChange::Kind::kFlush
                        ? ConfigOperation::Kind::kFlushBucket
                        : ConfigOperation::Kind::kDeleteBucket;
+  Requester requester{Requester::Kind::kClient, change.op, change.shard};
+  if (auto error = check_unopened_database(change, ctx))
+    return respond(requester, std::move(error), ctx);
+  // The client's next command may go through another node.
+  requester.waits_for_members = change.config.type == BucketType::kRedis;
   operation.bucket = std::move(change.config);
-  submit_request(std::move(operation), {Requester::Kind::kClient, change.op, change.shard}, ctx);
+  submit_request(std::move(operation), requester, ctx);
 }
 
 void Commands::receive(ClusterChange change, Context& ctx) {

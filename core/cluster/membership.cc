@@ -18,6 +18,7 @@ Membership::Membership(const StartupState& start, const NodeOptions& options)
       bootstrap_(node_, start.bootstrap),
       maintenance_(node_) {
   node_.set_displaced(outsiders_.is_displaced());
+  node_.set_epoch_in_use(start.configuration->epoch);
 }
 
 Context Membership::context(Turn& turn) {
@@ -39,7 +40,7 @@ void Membership::tick(Turn& turn) {
   handshakes_.check_for_pause(ctx);
   join_.tick(ctx);
   bootstrap_.tick(ctx);
-  liveness_.update_own_health(ctx);
+  liveness_.update_own_health(handshakes_.offline_members(ctx), ctx);
   if (!node_.has_cluster()) return;
   maintenance_.log_removal(ctx);
   maintenance_.tick_rebuild(ctx);
@@ -72,12 +73,30 @@ void Membership::step(BucketChange change, Turn& turn) {
 
 void Membership::step(ClusterChange change, Turn& turn) {
   Context ctx = context(turn);
-  commands_.receive(std::move(change), ctx);
+  if (change.kind != ClusterChange::Kind::kStop) return commands_.receive(std::move(change), ctx);
+  maintenance_.begin_stop({Requester::Kind::kOperator, change.request}, ctx);
+}
+
+// The shards learn of a crashed peer at once, because requests to it would have an unknown outcome.
+void Membership::step(LinkChanged link, Turn& turn) {
+  Context ctx = context(turn);
+  handshakes_.record_link(std::move(link));
+  if (!node_.has_cluster() || liveness_.detector().started_us() == 0) return;
+  liveness_.update_own_health(handshakes_.offline_members(ctx), ctx);
+  liveness_.publish_suspects(ctx);
 }
 
 void Membership::step(ConfigurationInUse in_use, Turn& turn) {
   Context ctx = context(turn);
   config_log_.on_shard_epoch(in_use, ctx);
+  const uint64_t epoch = config_log_.queue().min_shard_epoch();
+  if (epoch == node_.epoch_in_use()) return;
+  node_.set_epoch_in_use(epoch);
+  // Other members may be waiting for this epoch, to complete a handover or a flush (H5, H9).
+  if (!ctx.config().has_database()) return;
+  liveness_.schedule_heartbeats_now();
+  send_heartbeats(ctx);
+  config_log_.make_progress(ctx);
 }
 
 void Membership::step(ShardReport report, Turn& turn) {

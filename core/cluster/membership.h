@@ -66,6 +66,7 @@ class Membership {
   void step(BucketChange change, Turn& turn);
   void step(ConfigurationInUse in_use, Turn& turn);
   void step(ShardReport report, Turn& turn);
+  void step(LinkChanged link, Turn& turn);
   void step(ClusterChange change, Turn& turn);
   void step(const IncomingMessage& incoming, Turn& turn);
   // Returns the actor's state, as far as it affects this message (sim/machine/message_table.h).

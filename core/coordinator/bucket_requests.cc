@@ -4,6 +4,7 @@
 
 #include "core/api/redis_database.h"
 #include "core/cluster/access/authorization.h"
+#include "core/cluster/config/acceptors.h"
 
 namespace vordb::coordinator {
 
@@ -46,8 +47,14 @@ void BucketRequests::change_bucket(AdmittedRequest&& request) {
                       .write_quorum = 1,
                       .read_quorum = 1};
   }
-  if (request.operation == Operation::kRedisOpen && redis::database_number(request.bucket) < 0) {
-    return reject(request, bucket_not_found());
+  if (request.operation == Operation::kRedisOpen) {
+    if (redis::database_number(request.bucket) < 0) return reject(request, bucket_not_found());
+    const Bucket* database = turn.configuration.unopened_database(request.bucket);
+    if (database) request.config = database->config;
+    // The membership actor opens the database once the other node has returned (H9).
+    if (database && cluster::has_single_acceptor(turn.configuration) &&
+        !cluster::has_available_majority(turn.configuration, turn.peers))
+      return respond(request, {});
   }
   if (!is_create && request.config.name.empty()) request.config.name = request.bucket;
   if (is_create) {

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "core/api/key_cursor.h"
-#include "core/coordinator/redis_reader.h"
 #include "core/env/vnode_knobs.h"
 
 namespace vordb::coordinator {
@@ -45,9 +44,9 @@ void add_keys(ListingPart& part, KeyListReply&& reply) {
 }  // namespace
 
 void KeyLister::list_keys(AdmittedRequest&& request) {
-  const Bucket* bucket = turn.configuration.bucket(std::string_view(request.bucket));
-  // Not always an error: a Redis database that was never written has no bucket, and is empty.
-  if (!bucket) return RedisReader(*this).handle_missing_bucket(request);
+  const Bucket* bucket = named_bucket(request, turn.configuration);
+  if (std::optional<ClientError> error = check_bucket(bucket, turn))
+    return reject(request, *std::move(error));
   if (std::optional<ClientError> error = check_type(request, *bucket))
     return reject(request, *std::move(error));
   if (request.r > bucket->config.replication_n) {
@@ -72,6 +71,7 @@ void KeyLister::list_keys(AdmittedRequest&& request) {
   // SCAN has no option for this, so it follows the database's consistency level.
   listing.wants_all_replicas =
       request.all_replicas || (bucket->is_redis() && bucket->config.read_quorum > 1);
+  listing.needs_home = needs_home(request) && !listing.wants_all_replicas;
   listing.min_responses = request.r == 0 ? bucket->config.read_quorum : uint8_t(request.r);
   listing.limit = request.limit == 0 ? kDefaultPage : request.limit;
   RequestState pending = make_pending(request);
@@ -97,6 +97,7 @@ void KeyLister::request_next_parts(OpId op, std::string after) {
     part.listing = op;
     part.after = std::exchange(after, {});
     part.limit = listing.limit - uint32_t(listing.keys.size());
+    if (listing.needs_home) part.home = HomeRoute::required();
     RequestState child;
     child.operation = Operation::kListKeys;
     child.placement = {listing.replication_n, uint16_t(listing.next_partition++)};
@@ -135,6 +136,7 @@ void KeyLister::request_part(OpId op) {
     }
     return;
   }
+  if (listing.needs_home) return request_at_home(op, std::move(list));
   const bool self_last = should_avoid_local(pending.placement);
   NodeNumber to = choose_replica(sets, sets.owners, part.tried_owners, self_last, turn);
   if (to == 0) {  // every owner has been tried: start over
@@ -144,6 +146,21 @@ void KeyLister::request_part(OpId op) {
   if (to == 0) return;  // no owner is left: the listing will time out
   part.tried_owners |= sets.bit(to);
   turn.outbox.push_back(to_owner(to, std::move(list), turn));
+}
+
+void KeyLister::request_at_home(OpId op, KeyList&& list) {
+  ListingPart& part = *state_of(op).part;
+  const OwnerSets sets = OwnerSets::of(turn.configuration, list.placement);
+  // The rejections refer to positions in the owner list.
+  if (std::exchange(state_of(op).partition_version, sets.partition_version) !=
+      sets.partition_version)
+    part.home.reset();
+  if (turn.env.clock.monotonic_us() >= state_of(part.listing).fallback_us(turn))
+    part.home.abandon_executor(sets, turn);
+  const NodeNumber to = part.home.choose(sets, list.placement, turn);
+  list.home_role = part.home.role();
+  list.partition_version = sets.partition_version;
+  if (to != 0) turn.outbox.push_back(to_owner(to, std::move(list), turn));
 }
 
 // Adds one owner's response to a part of a listing on all replicas.
@@ -201,6 +218,16 @@ void KeyLister::handle_list_reply(KeyListReply reply) {
   ListingPart& part = *pending->part;
   const OpId listing = part.listing;
   if (state_of(listing).listing->wants_all_replicas) return merge_replica_reply(std::move(reply));
+  if (reply.error && part.home.is_required()) {
+    const OwnerSets sets = OwnerSets::of(turn.configuration, pending->placement);
+    const bool tries_other =
+        part.home.record_rejection(sets, node_or_self(reply.node, turn), *reply.error);
+    if (reply.error->code == ErrorCode::kBucketNotFound || part.home.have_all_failed(sets))
+      return end_listing(listing, ClientReply::from_error(*std::move(reply.error)));
+    part.retry_us = 0;
+    if (tries_other) request_part(reply.op);
+    return;
+  }
   if (reply.error) {
     const OwnerSets sets = OwnerSets::of(turn.configuration, pending->placement);
     const bool all_tried =

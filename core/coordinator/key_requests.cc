@@ -21,7 +21,7 @@ BucketId default_bucket(Operation operation) { return default_bucket(row_of(oper
 
 const Bucket* bucket_of(const ClientRequest& request, const Turn& turn) {
   return request.bucket.empty() ? turn.configuration.bucket(default_bucket(request.operation))
-                                : turn.configuration.bucket(std::string_view(request.bucket));
+                                : named_bucket(request, turn.configuration);
 }
 
 // Whether this node serves reads. If not, check_ready() reports the reason.
@@ -78,7 +78,10 @@ std::optional<CachedKey> KeyRequests::find_cached(const ClientRequest& request,
   const bool local_suffices = is_sole_owner(read.placement, turn) ||
                               (!is_strict(bucket) && is_local_quorum(read.placement, turn));
   if (request.all_replicas && !is_sole_owner(read.placement, turn)) return std::nullopt;
+  read.needs_home = needs_home(request);
   if (r != 1 || !local_suffices || should_avoid_local(read.placement)) return std::nullopt;
+  if (read.needs_home && turn.configuration.home(read.placement).node != turn.node)
+    return std::nullopt;
   read.partition_version = turn.configuration.partition(read.placement).partition_version;
   if (can_expire(bucket)) read.now_ms = shared.hlc.tick(turn.env.clock.now()).ms();
   std::optional<CachedKey> found = turn.vnodes.find_cached(read);
@@ -104,7 +107,8 @@ LockRequest KeyRequests::locks_for(const ClientRequest& request) const {
 
 void KeyRequests::access_key(AdmittedRequest&& request) {
   const Bucket* bucket = bucket_of(request, turn);
-  if (!bucket) return RedisReader(*this).handle_missing_bucket(request);
+  if (std::optional<ClientError> error = check_bucket(bucket, turn))
+    return reject(request, *std::move(error));
   // kGet reads a key of any type.
   if (request.operation == Operation::kGet) request.operation = row_of(bucket->config.type).read;
   if (std::optional<ClientError> error = check_key_request(request, *bucket))
@@ -145,6 +149,7 @@ void KeyRequests::mutate(AdmittedRequest&& request, const Bucket& bucket) {
   mutation.elements = std::move(request.elements);
   mutation.amount = request.amount;
   mutation.is_resp3 = request.is_resp3;
+  if (needs_home(request)) mutation.home_role = HomeRole::kHome;
   mutation.expires_at_ms = request.expires_at_ms;
   if (!request.request_token.empty())
     mutation.request_token = scoped_request_token(request, bucket.id);
@@ -163,8 +168,10 @@ void KeyRequests::mutate(AdmittedRequest&& request, const Bucket& bucket) {
   // A large value needs a reservation, because it will be replicated.
   const bool is_large = !sole && payload_bytes(mutation) > max_unreserved_bytes(turn);
   // The direct path: the local vnode's reply completes the request.
-  if (w == 1 && !read_first && !is_large && any_owner &&
-      is_local_quorum(mutation.placement, turn) && !should_avoid_local(mutation.placement)) {
+  const bool is_local = needs_home(request)
+                            ? turn.configuration.home(mutation.placement).node == turn.node
+                            : any_owner && !should_avoid_local(mutation.placement);
+  if (w == 1 && !read_first && !is_large && is_local && is_local_quorum(mutation.placement, turn)) {
     mutation.timeout_ms = pending.apply_timeout_ms(turn);
     mutation.op = shared.requests.insert(std::move(pending));
     const ActorId to{ActorKind::kVnode, 0, mutation.placement};
@@ -215,6 +222,7 @@ void KeyRequests::read(AdmittedRequest&& request, const Bucket& bucket) {
   // A strict read completes once W owners hold its result, which W equal responses prove (C14).
   quorum.responses_needed = std::max(r, quorum.w);
   quorum.read = std::move(read);
+  if (needs_home(request)) quorum.home = HomeRoute::required();
   if (bucket.is_redis()) {
     quorum.redis_read = Box<RedisRead>(
         {std::move(request.value), request.is_resp3, seed, request.after.value_or(std::string())});

@@ -53,6 +53,11 @@ bool awaits_reachable_owner(const RequestState& pending, const Turn& turn) {
              pending.deadline_us;
 }
 
+bool awaits_executor(const QuorumState& quorum) {
+  return quorum.home.is_required() &&
+         (quorum.responders & quorum.sets.bit(quorum.home.executor())) == 0;
+}
+
 void add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply) {
   VORDB_ASSERT(std::has_single_bit(from) && (quorum.responders & from) == 0,
                "a quorum must count each owner once (C14)");
@@ -89,6 +94,12 @@ ClientReply build_reply(const RequestState& pending, const KeyState& state, bool
 void Reader::read_next_replica(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
+  if (quorum.home.is_required()) {
+    const NodeNumber executor = quorum.home.choose(quorum.sets, pending.placement, turn);
+    schedule_home_retry(pending);
+    if (executor != 0) send_reads(op, quorum.sets.bit(executor));
+    return;
+  }
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const NodeNumber to = choose_replica(quorum.sets, quorum.sets.owners, quorum.tried_owners,
                                        should_avoid_local(pending.placement), turn);
@@ -104,6 +115,49 @@ void Reader::read_next_replica(OpId op) {
   quorum.tried_owners |= quorum.sets.bit(to);
   quorum.retry_us = now_us + turn.env.knobs.coordinator.read_failover_us;
   send_reads(op, quorum.sets.bit(to));
+}
+
+// A lost request is repeated, but only to the same owner (H3).
+void Reader::schedule_home_retry(RequestState& pending) {
+  QuorumState& quorum = *pending.quorum;
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  quorum.retry_us =
+      quorum.home.executor() == 0 ? 0 : now_us + retry_delay_us(quorum.retry_round, turn);
+  if (now_us < pending.fallback_us(turn))
+    quorum.retry_us = std::min(quorum.retry_us, pending.fallback_us(turn));
+}
+
+bool Reader::try_retry_at_home(OpId op) {
+  RequestState& pending = state_of(op);
+  QuorumState& quorum = *pending.quorum;
+  if (!awaits_executor(quorum)) return false;
+  HomeRoute& home = quorum.home;
+  if (!quorum.mutation && turn.env.clock.monotonic_us() >= pending.fallback_us(turn))
+    home.abandon_executor(quorum.sets, turn);
+  const std::pair before(home.executor(), home.role());
+  home.choose(quorum.sets, pending.placement, turn);
+  if (before != std::pair(home.executor(), home.role())) {
+    restart_read(renew_id(op));
+    return true;
+  }
+  schedule_home_retry(pending);
+  const OwnerMask to = quorum.read.single_replica ? quorum.sets.bit(home.executor())
+                                                  : quorum.sets.members & ~quorum.responders;
+  if (home.executor() != 0) send_reads(op, to);
+  return true;
+}
+
+void Reader::handle_home_rejection(OpId op, KeyReadReply&& reply) {
+  QuorumState& quorum = quorum_of(op);
+  quorum.error = reply.error.value_or(
+      rejected(ErrorCode::kUnavailable, "the owners of the key are changing", "retry"));
+  if (!quorum.home.record_rejection(quorum.sets, quorum.home.executor(), *quorum.error)) {
+    quorum.retry_us = 0;
+  } else if (quorum.home.have_all_failed(quorum.sets)) {
+    fail(op, *quorum.error);
+  } else {
+    restart_read(renew_id(op));
+  }
 }
 
 void Reader::restart_read(OpId op) {
@@ -130,6 +184,10 @@ void Reader::begin_quorum_read(OpId op) {
   OwnerMask to = preferred_quorum(quorum, turn);
   if (pending.reserved_bytes > turn.options.max_bytes_in_flight / kLargeReadDivisor)
     to = minimal_quorum(quorum, to, turn);
+  if (quorum.home.is_required()) {
+    to |= quorum.sets.bit(quorum.home.choose(quorum.sets, pending.placement, turn));
+    schedule_home_retry(pending);
+  }
   send_reads(op, to);
 }
 
@@ -149,6 +207,7 @@ void Reader::send_reads(OpId op, OwnerMask to) {
   quorum.read.partition_version = quorum.sets.partition_version;
   for (const NodeNumber node : quorum.sets.nodes) {
     if ((quorum.sets.bit(node) & quorum.sets.members & to) == 0) continue;
+    quorum.read.home_role = node == quorum.home.executor() ? quorum.home.role() : HomeRole::kNone;
     if (turn.env.buggify(CoordinatorFaultPoint::kDuplicateRead))
       turn.outbox.push_back(to_owner(node, quorum.read, turn));
     turn.outbox.push_back(to_owner(node, quorum.read, turn));
@@ -184,6 +243,12 @@ void Reader::handle_read_reply(KeyReadReply&& reply) {
   if ((stage == Stage::kReadingOne || stage == Stage::kReadingQuorum) && reply.error &&
       reply.error->code == ErrorCode::kTooLarge && is_recount(pending->quorum->read)) {
     RedisReader(*this).abandon_recount(op);
+  } else if ((stage == Stage::kReadingOne || stage == Stage::kReadingQuorum) &&
+             awaits_executor(*pending->quorum) &&
+             node_or_self(reply.node, turn) == pending->quorum->home.executor() &&
+             (reply.error ? reply.error->code != ErrorCode::kTooLarge
+                          : reply.has_version_changed)) {
+    handle_home_rejection(op, std::move(reply));
   } else if (stage == Stage::kReadingOne) {
     handle_single_read(op, std::move(reply));
   } else if (stage == Stage::kReadingQuorum) {
@@ -205,7 +270,7 @@ void Reader::handle_single_read(OpId op, KeyReadReply&& reply) {
     return read_next_replica(op);
   }
   if (reply.error) return fail(op, *std::move(reply.error));
-  if (reply.is_stale || !quorum.responses.empty()) {
+  if (!quorum.home.is_required() && (reply.is_stale || !quorum.responses.empty())) {
     // Keep a stale response: it has the replica's own recent writes, and may be the only one.
     const OwnerMask from = quorum.sets.bit(node_or_self(reply.node, turn));
     if (from == 0 || (quorum.responders & from) != 0) return;
@@ -252,7 +317,9 @@ void Reader::handle_quorum_read(OpId op, KeyReadReply&& reply) {
 bool Reader::try_merge_reads(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
-  if (!quorum.sets.has_quorum(quorum.responders, quorum.responses_needed)) return false;
+  if (!quorum.sets.has_quorum(quorum.responders, quorum.responses_needed) ||
+      awaits_executor(quorum))
+    return false;
   if (quorum.mutation && quorum.mutation->has_read_first)
     return NodeContextTracker(*this).try_complete_read_first(op);
   if (quorum.wants_all_replicas && awaits_reachable_owner(pending, turn)) return false;

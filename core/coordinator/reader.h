@@ -12,6 +12,9 @@
 // byte allowance returns only its size, and the read is repeated once that size is reserved in
 // the shard's byte budget (I8). Later reads make their reservation first (ResponseSizes).
 //
+// A read of a Redis key needs the response of one particular owner, the executor, which is the home
+// while nothing fails (home_route.h).
+//
 // A mutation that depends on the key's state begins with the same read (C16, D19). The result is
 // sent to the owner that will execute the mutation, the mutator.
 // Rules C1 to C38 are in docs/internals/membership.md, and the D and I rules in replication.md.
@@ -35,6 +38,8 @@ class Reader : Component {
   void begin_quorum_read(OpId op);
   // Sends the read to the owners in `to`, unless it must first wait for a byte reservation.
   void send_reads(OpId op, OwnerMask to);
+  // Retries a Redis read that lacks the response of its executor. Returns false for other reads.
+  bool try_retry_at_home(OpId op);
   // Handles one owner's entries, error or response size.
   void handle_read_reply(KeyReadReply&& reply);
   // Calls merge_reads() if the responses are sufficient. Returns false if more are needed.
@@ -45,6 +50,8 @@ class Reader : Component {
   void reply_to_read(OpId op, ClientReply& reply);
 
  private:
+  void schedule_home_retry(RequestState& pending);
+  void handle_home_rejection(OpId op, KeyReadReply&& reply);
   void handle_single_read(OpId op, KeyReadReply&& reply);
   void handle_quorum_read(OpId op, KeyReadReply&& reply);
   void complete_read(OpId op, const MergedResponses& merged);

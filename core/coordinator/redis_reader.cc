@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/api/redis_database.h"
 #include "core/coordinator/key_requests.h"
 #include "core/coordinator/reader.h"
 #include "core/storage/causal_token.h"
@@ -46,28 +45,6 @@ bool RedisReader::try_cached_redis_read(const ClientRequest& request) {
   reply.operation = request.operation;
   shared.responder.respond(request.client, {}, std::move(reply), turn);
   return true;
-}
-
-void RedisReader::handle_missing_bucket(const AdmittedRequest& request) {
-  const redis::Program program(request.value);
-  const bool is_read = request.operation == Operation::kRedisScan ||
-                       (request.operation == Operation::kRedisRead && program.is_valid() &&
-                        !program.has(redis::Command::kWrites));
-  if (!is_read || redis::database_number(request.bucket) < 0) {
-    return reject(request, bucket_not_found());
-  }
-  // A node that cannot reach a majority may have missed the creation.
-  if (2 * turn.peers.suspected_nodes.size() >= remaining_members(turn.configuration).size()) {
-    return reject(request,
-                  rejected(ErrorCode::kUnavailable,
-                           "the database is unknown to this node, which cannot reach a majority",
-                           "retry on another node"));
-  }
-  ClientReply reply;
-  if (request.operation == Operation::kRedisRead)
-    reply = redis::to_client_reply(
-        program.run(/*state=*/{}, /*writer=*/nullptr, {.is_resp3 = request.is_resp3}));
-  respond(request, std::move(reply));
 }
 
 bool RedisReader::widen_redis_read(OpId op) {

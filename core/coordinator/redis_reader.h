@@ -21,9 +21,6 @@ class RedisReader : Component {
 
   // Like KeyRequests::try_cached_read(), for commands that need no members.
   bool try_cached_redis_read(const ClientRequest& request);
-  // Rejects a request whose bucket does not exist, unless it reads a numbered database. Only a
-  // write creates one, and until then it reads as empty.
-  void handle_missing_bucket(const AdmittedRequest& request);
   // Restarts the read so that it loads the whole key, if the result may depend on members that were
   // not read. Returns true if it restarted the read.
   bool widen_redis_read(OpId op);

@@ -24,6 +24,15 @@ bool needs_retry_budget(const RequestState& pending) {
          stage == Stage::kRepairingOwner || stage == Stage::kWritingBack;
 }
 
+// Whether a Redis request waits for an owner that has gone offline, which will never respond.
+bool has_lost_executor(const QuorumState& quorum, const Turn& turn) {
+  const bool is_waiting = quorum.stage == Stage::kMutating || quorum.stage == Stage::kReadingOne ||
+                          quorum.stage == Stage::kReadingQuorum;
+  return is_waiting && turn.peers.is_offline(quorum.home.executor()) &&
+         (quorum.stage == Stage::kMutating ||
+          (quorum.responders & quorum.sets.bit(quorum.home.executor())) == 0);
+}
+
 }  // namespace
 
 void Retrier::resume_with_bytes() {
@@ -51,9 +60,13 @@ void Retrier::check_deadlines() {
       if (is_transfer_blocked(pending, shared.concurrency, turn)) blocked.push_back(op);
     }
     if (pending.part) {  // one partition of a key listing, which has no deadline of its own
-      if (pending.part->retry_us <= now_us && !pending.part->is_done) due.push_back(op);
+      const ListingPart& part = *pending.part;
+      if ((part.retry_us <= now_us || turn.peers.is_offline(part.home.executor())) && !part.is_done)
+        due.push_back(op);
     } else if (pending.deadline_us <= now_us) {
       expired.push_back(op);
+    } else if (pending.quorum && has_lost_executor(*pending.quorum, turn)) {
+      (pending.quorum->stage == Stage::kMutating ? expired : due).push_back(op);
     } else if (pending.quorum && pending.quorum->retry_us <= now_us - transfer_us) {
       due.push_back(op);
     }
@@ -90,7 +103,9 @@ void Retrier::expire(OpId op) {
   }
   const bool needs_consensus = mutates(pending.operation) && !row_of(pending.operation).is_key_op;
   const char* const message = needs_consensus ? "timed out waiting for a majority of the members"
-                                              : "timed out waiting for replicas";
+                              : quorum && has_lost_executor(*quorum, turn)
+                                  ? "the connection to the key's replica was lost"
+                                  : "timed out waiting for replicas";
   fail(op, ClientError{ErrorCode::kUnavailable, unknown ? Outcome::kUnknown : Outcome::kRejected,
                        message, "retry"});
 }
@@ -105,9 +120,11 @@ void Retrier::retry(OpId op) {
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(++quorum.retry_round, turn);
   switch (quorum.stage) {
     case Stage::kReadingOne:
+      if (Reader(*this).try_retry_at_home(op)) return;
       return quorum.responses.empty() ? Reader(*this).read_next_replica(op)
                                       : Reader(*this).merge_reads(op);
     case Stage::kReadingQuorum:
+      if (Reader(*this).try_retry_at_home(op)) return;
       if (quorum.wants_all_replicas && Reader(*this).try_merge_reads(op)) return;
       // All replicas have responded, but the responses were insufficient. Read them again, because
       // they may have received more data since.
@@ -159,6 +176,7 @@ void Retrier::apply_configuration(OpId op) {
   const bool mutating = quorum.stage == Stage::kMutating;
   quorum.sets = sets;
   quorum.tried_owners = quorum.retry_round = 0;
+  quorum.home.reset();
   if (pending.awaits_bytes) return;
   if (quorum.stage == Stage::kReadingOne) quorum.clear_responses();
   // The mutation may have been applied, so it keeps its ID and waits for the mutator's reply. Its

@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/cluster/access/authorization.h"
+#include "core/cluster/config/acceptors.h"
 #include "core/coordinator/state/routing.h"
 #include "core/types/data_type.h"
 
@@ -24,6 +25,20 @@ std::string_view bucket_acted_on(const ClientRequest& request) {
 ClientError bucket_not_found() {
   return rejected(ErrorCode::kBucketNotFound, "bucket not found",
                   "create the bucket first, or check its name");
+}
+
+// Without a majority, this node may have missed the creation of the database with higher quorums.
+// That cannot happen with two members, because it then needs both (H9).
+std::optional<ClientError> check_bucket(const Bucket* bucket, const Turn& turn) {
+  if (!bucket) return bucket_not_found();
+  const Configuration& configuration = turn.configuration;
+  if (!bucket->is_redis() || !configuration.unopened_databases.contains(bucket->id) ||
+      cluster::has_single_acceptor(configuration) ||
+      cluster::has_available_majority(configuration, turn.peers))
+    return std::nullopt;
+  return rejected(ErrorCode::kUnavailable,
+                  "the database is unknown to this node, which cannot reach a majority",
+                  "retry on another node");
 }
 
 std::string_view target_bucket_name(const ClientRequest& request) {
@@ -66,6 +81,12 @@ std::optional<ClientError> check_ready(Operation operation, const Turn& turn) {
   if (!turn.configuration.is_member(turn.node)) {
     return rejected(ErrorCode::kLeftCluster, "this node has left its cluster",
                     "send the request to a member of the cluster");
+  }
+  // The other members may not know this node yet, and would drop a command sent to a home.
+  if (is_redis(operation) &&
+      turn.configuration.member(turn.node)->status == MemberStatus::kJoining) {
+    return rejected(ErrorCode::kNotReady, "the node is still joining its cluster",
+                    "retry once the node has joined its cluster");
   }
   if (turn.service == ServiceLevel::kUnconfirmed) {
     return rejected(ErrorCode::kNotReady,

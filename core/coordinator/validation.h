@@ -17,6 +17,8 @@
 namespace vordb::coordinator {
 
 ClientError bucket_not_found();
+// Returns an error if `bucket` is null, or is an unopened Redis database that must not be used.
+std::optional<ClientError> check_bucket(const Bucket* bucket, const Turn& turn);
 
 // Returns the bucket name in the request's `config`, or else its `bucket`.
 std::string_view target_bucket_name(const ClientRequest& request);

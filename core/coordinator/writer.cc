@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "core/base/sort_unique.h"
 #include "core/coordinator/node_context.h"
 #include "core/coordinator/reader.h"
 #include "core/coordinator/redis_reader.h"
@@ -21,7 +22,7 @@ bool can_try_other_owner(ErrorCode code) {
 }
 
 // Returns the read of the entries that a mutation acts on. Without subkeys, it reads the whole key.
-KeyRead read_for_mutation(const KeyMutation& mutation, const Bucket& bucket) {
+KeyRead read_for_mutation(const KeyMutation& mutation, const Bucket& bucket, bool has_subkeys) {
   KeyRead read;
   read.shard = mutation.shard;
   read.placement = mutation.placement;
@@ -29,7 +30,7 @@ KeyRead read_for_mutation(const KeyMutation& mutation, const Bucket& bucket) {
   read.key_hash = mutation.key_hash;
   read.key = mutation.key;
   read.now_ms = mutation.now_ms;
-  read.subkeys = types::data_type(bucket).dependencies(mutation, bucket);
+  if (has_subkeys) read.subkeys = types::data_type(bucket).dependencies(mutation, bucket);
   return read;
 }
 
@@ -66,7 +67,9 @@ Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint
   quorum.w = w;
   quorum.needs_read = read_first;
   quorum.responses_needed = bucket.config.read_quorum;
-  quorum.read = read_for_mutation(mutation, bucket);
+  if (mutation.home_role != HomeRole::kNone) quorum.home = HomeRoute::required();
+  quorum.read =
+      read_for_mutation(mutation, bucket, /*has_subkeys=*/read_first || !bucket.is_redis());
   if (types::data_type(bucket).layout() == types::Layout::kCollection &&
       mutation.operation == Operation::kDelete) {
     // If nothing is left to delete, W owners must agree on that. W owners are read, because an
@@ -84,8 +87,9 @@ uint64_t payload_bytes(const KeyMutation& mutation) {
 
 // Returns the owner that will execute the mutation, or 0 if none is available. Only one owner
 // handles idempotency keys (D17).
-NodeNumber Writer::choose_mutator(const RequestState& pending) const {
-  const QuorumState& quorum = *pending.quorum;
+NodeNumber Writer::choose_mutator(RequestState& pending) const {
+  QuorumState& quorum = *pending.quorum;
+  if (quorum.home.is_required()) return quorum.home.choose(quorum.sets, pending.placement, turn);
   if (quorum.mutation->request_token.empty()) {
     return choose_replica(quorum.sets, quorum.sets.owners, quorum.tried_owners,
                           should_avoid_local(pending.placement), turn);
@@ -159,9 +163,15 @@ void Writer::prepare_mutation(OpId op, const MergedResponses& merged) {
   Repairer(*this).push_entries(op);
 }
 
-// No owner accepted the mutation. Retries after a delay, for a limited number of rounds.
+// No owner accepted the mutation. Retries after a delay, for a limited number of rounds. A Redis
+// command is retried at every tick until its deadline (H3).
 void Writer::wait_for_owner(OpId op) {
   QuorumState& quorum = quorum_of(op);
+  if (quorum.home.is_required()) {
+    quorum.stage = Stage::kWaiting;
+    quorum.retry_us = 0;
+    return;
+  }
   if (!quorum.mutation->request_token.empty() && !quorum.error) {
     return fail(op, rejected(ErrorCode::kUnavailable,
                              "the replica responsible for this idempotency key is unreachable",
@@ -200,6 +210,7 @@ void Writer::send_mutation(OpId op) {
   quorum.entry_holders = quorum.mutation_holders = 0;
   pending.partition_version = quorum.mutation->partition_version = quorum.sets.partition_version;
   quorum.mutation->op = op;
+  quorum.mutation->home_role = quorum.home.role();
   quorum.mutation->timeout_ms = pending.apply_timeout_ms(turn);
   // A large write keeps its byte reservation until the other owners acknowledge it, even if W is 1.
   quorum.mutation->wants_acks = pending.reserved_bytes > max_unreserved_bytes(turn) ||
@@ -240,7 +251,13 @@ void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
   if (node != turn.node) NodeContextTracker(*this).observe_mutation(*pending);
   if (!reply.has_version_changed && !quorum.ignore_acks)
     quorum.mutation_holders |= quorum.sets.bit(node);
-  if (!quorum.is_applied()) return write_back_unmodified(op);
+  if (!quorum.is_applied()) {
+    std::vector<std::string>& subkeys = quorum.write_back_if_no_op;
+    subkeys.insert(subkeys.end(), reply.unconfirmed_subkeys.begin(),
+                   reply.unconfirmed_subkeys.end());
+    sort_unique(subkeys);
+    return write_back_unmodified(op);
+  }
   quorum.stage = Stage::kCollecting;
   quorum.retry_round = 0;
   // If the owners have changed in the meantime, the acknowledgements are collected again (C13).
@@ -262,6 +279,12 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
   }
   quorum.error = std::move(error);
   quorum.stage = Stage::kWaiting;
+  if (quorum.home.is_required()) {
+    if (!quorum.home.record_rejection(quorum.sets, quorum.mutator, *quorum.error))
+      return wait_for_owner(op);
+    if (quorum.home.have_all_failed(quorum.sets)) return fail(op, *quorum.error);
+    return begin_mutation(renew_id(op));
+  }
   // With `needs_read`, the owner may lack writes that this node has shown to clients (D19).
   if (try_plan_read_first(quorum, reply)) return begin_mutation(renew_id(op));
   if (reply.needs_read) {
@@ -280,12 +303,13 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
   RequestState& pending = state_of(op);
   if (reply.error) {
     // The coordinator keeps no copy of such a mutation. It can try again only if the vnode has
-    // returned the mutation, as it does when a read must come first (D19).
+    // returned the mutation, as it does for a Redis command and when a read must come first (D19).
     const Bucket* bucket =
         reply.mutation ? turn.configuration.bucket(reply.mutation->bucket) : nullptr;
     if (bucket) {
       pending.quorum =
           plan_mutation(std::move(*reply.mutation), *bucket, /*w=*/1, /*read_first=*/false, turn);
+      if (pending.quorum->home.is_required()) pending.quorum->mutator = turn.node;
       reply.mutation = {};
       return handle_rejection(std::move(reply));
     }

@@ -6,7 +6,7 @@
 // A mutation that an owner rejects was not applied there and never will be, so the next owner is
 // tried. A mutation without a reply may have been applied, so no other owner is tried. It is resent
 // only if it has an idempotency key (`request_token`), and only to the same owner, which detects
-// the duplicate.
+// the duplicate. For a Redis command, a HomeRoute chooses the owners instead (home_route.h).
 // Rules C1 to C38 are in docs/internals/membership.md, and the D and I rules in replication.md.
 #pragma once
 
@@ -33,7 +33,7 @@ class Writer : Component {
   void write_back_unmodified(OpId op);
 
  private:
-  NodeNumber choose_mutator(const RequestState& pending) const;
+  NodeNumber choose_mutator(RequestState& pending) const;
   void wait_for_owner(OpId op);
   void handle_rejection(KeyMutationReply&& reply);
   void handle_local_reply(KeyMutationReply&& reply);

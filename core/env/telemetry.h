@@ -24,6 +24,9 @@ class Telemetry {
   virtual void record_transition(ActorKind actor, uint8_t field) = 0;
   // Records that an input violated a schema constraint, given as "Message.field rule".
   virtual void record_violation(std::string_view constraint) = 0;
+  // Records that a Redis command is executed without the guarantee of a single order
+  // (docs/internals/homes.md). `key_hash` is the ring_hash() of its key, or 0 for a listing.
+  virtual void record_fallback(uint64_t key_hash) = 0;
   // Logs a message for the operator. `text` must not contain user data.
   virtual void log(LogLevel level, std::string_view text) = 0;
 };

@@ -69,6 +69,9 @@ struct VnodeKnobs {
   // once its keys have this size.
   uint64_t max_skipped_keys() const { return list_page_records * 16; }
   uint64_t max_listed_bytes() const { return list_page_records << 14; }
+  // How long Redis commands wait for a home that lacks writes after a failure, before they fall
+  // back (H2).
+  uint64_t home_wait_us = 200'000;
   bool operator==(const VnodeKnobs&) const = default;
 };
 

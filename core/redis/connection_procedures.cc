@@ -127,10 +127,15 @@ Task reset(Job& job, Arguments) {
   session.transaction.reset();
   session.host.log_out();
   session.client.database = database_name(0);
-  session.client.is_resp3 = false;
+  session.client.is_resp3 = session.client.allows_stale_reads = false;
   session.client.name.clear();
   session.update_client_list();
   co_return job.out().status("RESET");
+}
+
+Task read_mode(Job& job, Arguments args) {
+  job.session.client.allows_stale_reads = matches_keyword(args[0], "readonly");
+  co_return job.out().ok();
 }
 
 Task client_id(Job& job, Arguments) { co_return job.out().integer(int64_t(job.session.client.id)); }

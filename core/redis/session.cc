@@ -43,12 +43,6 @@ const char* error_code(const ClientError& error, Operation operation) {
   }
 }
 
-bool looks_like_lock(const Command& command, Arguments arguments) {
-  if (arguments.size() < 6 || command.on_key != on_key::set) return false;
-  return std::any_of(arguments.begin() + 3, arguments.end(),
-                     [](std::string_view option) { return matches_keyword(option, "nx"); });
-}
-
 }  // namespace
 
 std::string error_text(const ClientError& error, Operation operation) {
@@ -229,13 +223,12 @@ ClientRequest Session::make_database_request(Operation operation) const {
   request.operation = operation;
   request.user = host.user();
   request.bucket = client.database;
+  request.allows_stale = client.allows_stale_reads;
   return request;
 }
 
 ClientRequest Session::key_request(const Command& command, Arguments arguments,
                                    std::string encoded) {
-  if (looks_like_lock(command, arguments) && host.configuration().members.size() > 1)
-    host.warn_about_unsafe_lock();
   ClientRequest request = make_database_request(
       command.has(Command::kWrites) ? Operation::kRedisWrite : Operation::kRedisRead);
   request.key = stored_key(arguments[size_t(command.keys.first)]);

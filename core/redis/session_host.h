@@ -25,6 +25,7 @@ struct ClientInfo {
   UserId user = kNoUser;
   std::string database = "redis-0";  // a bucket name
   bool is_resp3 = false;
+  bool allows_stale_reads = false;  // set by READONLY
   std::string name;
   std::string library_name;
   std::string library_version;
@@ -70,9 +71,6 @@ class SessionHost {
   virtual std::optional<ClientError> authorize_admin(std::string_view command) = 0;
   // Called for each reply from the coordinator, for the audit log. May replace the reply's error.
   virtual void audit_reply(const std::string& bucket, ClientReply* reply) = 0;
-  // Called for each SET with NX and an expiration time in a multi-node cluster. Clients use this
-  // command as a lock, but two of them can acquire it at once on different nodes.
-  virtual void warn_about_unsafe_lock() = 0;
 
   virtual ServerInfo server_info() const = 0;
   // Adds or updates the connection's entry in the node-wide list that clients() returns.

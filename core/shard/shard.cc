@@ -16,6 +16,7 @@
 #include "core/env/shard_fault_points.h"
 #include "core/env/shard_knobs.h"
 #include "core/shard/corrected_clock.h"
+#include "core/shard/home_report.h"
 #include "core/shard/muted_network.h"
 #include "core/shard/shard_impl.h"
 #include "core/storage/codec.h"
@@ -31,6 +32,9 @@ namespace {
 
 // Telemetry tags for driver events. The tags for messages between actors start at kTagMessages.
 enum Tag : uint8_t { kTagRequest, kTagCommitted, kTagRead, kTagPeer, kTagTick, kTagMessages };
+
+// A shard that has not run for this many heartbeat intervals may have been suspected.
+constexpr uint64_t kPauseHeartbeats = 3;
 
 // Peers send data at their own pace, so a disk that falls behind must drop it to bound the node's
 // memory. Anti-entropy resends it. A burst that the disk absorbs quickly has a higher limit.
@@ -94,7 +98,10 @@ struct Shard::Call final : LocalVnodes {
             s.clock.is_ahead,
             s.backlog.is_stalled(),
             s.peer_health.blocked_nodes,
-            s.peer_health.suspected_nodes};
+            s.peer_health.suspected_nodes,
+            s.peer_health.offline_nodes,
+            s.is_stopping,
+            s.paused_after_us};
   }
 
   void update_peers() {
@@ -172,6 +179,7 @@ struct Shard::Call final : LocalVnodes {
   void send_remote(const ActorId& to, const Message& message, NodeNumber node) {
     pb::PeerMessage out;
     if (s.clock.awaits_hlc_confirmation || !to_peer(message, to, &out)) return;
+    if (is_waiting_to_serve(s.service) && std::holds_alternative<HomeProbe>(message)) return;
     out.set_from_node(s.start_state.node);
     out.set_cluster(s.configuration->cluster_hash());
     out.set_epoch(s.configuration->epoch);
@@ -205,6 +213,15 @@ struct Shard::Call final : LocalVnodes {
   void handle(ActorId to, KeyRead&& m) { step_vnode(to.placement, std::move(m)); }
   void handle(ActorId to, KeyList&& m) { step_vnode(to.placement, std::move(m)); }
   void handle(ActorId to, KeyPush&& m) { step_vnode(to.placement, std::move(m)); }
+  void handle(ActorId to, const HomeProbe& m) {
+    // Before that epoch, this node may still be a home. A node without vnodes has lost its writes.
+    if (s.configuration->epoch >= m.home_epoch && !has_no_vnodes(s.service))
+      step_vnode(to.placement, m);
+  }
+  void handle(ActorId to, HomeStatus&& m) {
+    vnode::Turn turn = vnode_turn();
+    if (vnode::Vnode* vnode = s.vnodes.find(to.placement)) vnode->step(std::move(m), turn);
+  }
   void handle(ActorId, KeyMutationReply&& m) { step_coordinator(std::move(m)); }
   void handle(ActorId, KeyReadReply&& m) { step_coordinator(std::move(m)); }
   void handle(ActorId, KeyListReply&& m) { step_coordinator(std::move(m)); }
@@ -219,14 +236,31 @@ struct Shard::Call final : LocalVnodes {
   void handle(ActorId, BucketChange&& m) { step_membership(std::move(m)); }
   void handle(ActorId, const ConfigurationInUse& m) { step_membership(m); }
   void handle(ActorId, ShardReport&& m) { step_membership(std::move(m)); }
-  void handle(ActorId, PeerHealth&& m) { s.peer_health = std::move(m); }
+  void handle(ActorId, LinkChanged&& m) { step_membership(std::move(m)); }
+  void handle(ActorId, const NodeStopping& m) {
+    s.is_stopping = m.is_stopping;
+    send_report();
+  }
+  void handle(ActorId, PeerHealth&& m) {
+    const PeerHealth before = std::exchange(s.peer_health, std::move(m));
+    vnode::Turn turn = vnode_turn();
+    for (const Member& member : s.configuration->members) {
+      if (!before.is_available(member.node) && s.peer_health.is_available(member.node))
+        s.vnodes.repeat_home_barriers(member.node, turn);
+    }
+  }
   void handle(ActorId, MemberEndpoints&& m) {
     s.endpoints = std::move(m.members);
     update_peers();
   }
   void handle(ActorId, ClockStatus&& m) { s.clock = m; }
   void handle(ActorId, ServiceLevelChanged&& m) {
-    s.service = m.service;
+    const bool was_waiting = is_waiting_to_serve(std::exchange(s.service, m.service));
+    // No probe has been sent yet, so the time for the barriers starts now.
+    if (was_waiting && !is_waiting_to_serve(s.service)) {
+      vnode::Turn turn = vnode_turn();
+      s.vnodes.repeat_home_barriers(std::nullopt, turn);
+    }
     std::move(s.queued_requests.begin(), s.queued_requests.end(), std::back_inserter(s.requests));
     s.queued_requests.clear();
     if (!has_no_vnodes(s.service)) return;
@@ -355,14 +389,11 @@ struct Shard::Call final : LocalVnodes {
     out.is_paused = has_no_vnodes(s.service) || (rejects_writes && quiescent);
     out.has_corruption = env.disk.has_corruption();
     s.vnodes.add_to(out, *s.configuration);
-    const ShardReport& last = s.last_report;
+    add_homes(s.vnodes, vnode_turn(), out);
     if (env.buggify(ShardFaultPoint::kDelayShardReport)) return;
     const bool due = s.ticks >= s.last_report_tick + env.knobs.shard.report_ticks ||
                      env.buggify(ShardFaultPoint::kRepeatShardReport);
-    if (!due && out.caught_up_vnodes == last.caught_up_vnodes &&
-        out.drained_partitions == last.drained_partitions && out.is_paused == last.is_paused &&
-        out.epoch == last.epoch && out.has_corruption == last.has_corruption)
-      return;
+    if (!due && out == s.last_report) return;
     s.last_report_tick = s.ticks;
     s.last_report = out;
     send_to_membership(std::move(out));
@@ -471,6 +502,12 @@ void Shard::tick(Env& env) {
   Call call(s, env);
   env.telemetry.record_received(ActorKind::kCoordinator, kTagTick);
   s.backlog = env.disk.backlog();
+  const uint64_t now_us = env.clock.monotonic_us();
+  const uint64_t pause_us = kPauseHeartbeats * std::max(s.options->heartbeat_us(), kTickMs * 1000);
+  if (now_us > std::exchange(s.paused_after_us, now_us + pause_us)) {
+    vnode::Turn vnodes = call.vnode_turn();
+    s.vnodes.repeat_home_barriers(std::nullopt, vnodes);
+  }
   coordinator::Turn turn = call.coordinator_turn();
   s.coordinator.edit().tick(turn);
   if (s.membership) {
@@ -479,7 +516,7 @@ void Shard::tick(Env& env) {
     (*s.membership)->check();
     s.has_membership_write = true;
   }
-  if (++s.ticks % env.knobs.shard.report_check_ticks == 0) call.send_report();
+  if (++s.ticks % env.knobs.shard.report_check_ticks == 0 || s.is_stopping) call.send_report();
   // While the node is held, its disk may be a clone, from which nothing may be deleted. Paused
   // vnodes send no announcements, so their peers send no repairs that would be dropped.
   if (!is_waiting_to_serve(s.service) && !pauses_replication(s.backlog)) {
@@ -587,6 +624,11 @@ ShardStats Shard::stats(uint64_t now_ms) const {
   stats.rejected_messages = s.rejected_messages;
   stats.suspected_members = s.peer_health.suspected_nodes;
   stats.disk = s.backlog;
+  stats.lost_members = s.configuration->lost_members;
+  const Configuration& at_start = *s.start_state.configuration;
+  stats.started_after_failure = at_start.has_database() &&
+                                at_start.has_other_members(s.start_state.node) &&
+                                !at_start.is_stopping(s.start_state.node);
   stats.is_isolated = s.configuration->has_other_members(s.start_state.node) &&
                       std::all_of(s.configuration->members.begin(), s.configuration->members.end(),
                                   [&](const Member& member) {
@@ -623,9 +665,9 @@ void Shard::Impl::add_to(Fingerprint& fingerprint) const {
   for_each_field(
       [&](std::string_view name, const auto& field) {
         const bool included =
-            name != "cache" && name != "ticks" && name != "last_report_tick" &&
-            name != "last_config_tick" && name != "last_converged_ms" && name != "commits" &&
-            name != "rejected_messages" &&
+            name != "cache" && name != "ticks" && name != "paused_after_us" &&
+            name != "last_report_tick" && name != "last_config_tick" &&
+            name != "last_converged_ms" && name != "commits" && name != "rejected_messages" &&
             (name != "configuration" || !membership);  // already covered by the membership actor
         if (included) add_fields(field, fingerprint);
       },

@@ -51,6 +51,8 @@ struct Shard::Impl {
   ClockStatus clock;
   KeyCache cache;
   uint64_t ticks = 0;
+  uint64_t paused_after_us = UINT64_MAX;  // see vnode::Turn
+  bool is_stopping = false;
   uint64_t last_config_tick = 0;   // the tick at which the configuration last changed
   uint64_t last_converged_ms = 0;  // wall time at which all vnodes were last seen in sync; 0: never
   ShardReport last_report;         // the last report sent to the membership actor
@@ -72,9 +74,9 @@ struct Shard::Impl {
 
   VORDB_FIELDS(Impl, index, options, start_state, configuration, membership, coordinator, vnodes,
                node_context, peer_health, backlog, endpoints, service, clock, cache, ticks,
-               last_config_tick, last_converged_ms, last_report, last_report_tick, outbox, requests,
-               queued_requests, next_outbox_index, next_request, is_dispatching,
-               has_membership_write, commits, rejected_messages)
+               paused_after_us, is_stopping, last_config_tick, last_converged_ms, last_report,
+               last_report_tick, outbox, requests, queued_requests, next_outbox_index, next_request,
+               is_dispatching, has_membership_write, commits, rejected_messages)
 };
 
 }  // namespace vordb

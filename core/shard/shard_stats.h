@@ -45,6 +45,13 @@ struct ShardStats {
   uint64_t journaled_records = 0;   // those of them that are held in memory
   uint64_t catching_up_vnodes = 0;  // fetching a backlog of missed mutations
 
+  // ---- home replicas of Redis databases (docs/internals/homes.md)
+  uint64_t home_vnodes = 0;
+  uint64_t waiting_home_vnodes = 0;  // homes that have not passed their barrier
+  uint64_t lost_members = 0;         // Configuration::lost_members
+  // 1 if the previous process exited without a handover, so that its count of fallbacks is unknown.
+  uint64_t started_after_failure = 0;
+
   // ---- partition moves
   uint64_t moving_vnodes = 0;     // current or future owners of a moving partition
   uint64_t receiving_vnodes = 0;  // moving vnodes that are not owners yet

@@ -18,16 +18,6 @@ namespace vordb {
 
 namespace {
 
-// Whether the vnode cannot know yet which writes it has missed. Any single peer may be the only one
-// that has a write, so it must hear from all that are reachable.
-bool awaits_peers(const vnode::Vnode& vnode, const std::vector<NodeNumber>& suspected) {
-  if (!vnode.roles().is_owner || vnode.is_corrupt()) return false;
-  const std::vector<NodeNumber>& peers = vnode.roles().receivers;
-  return std::any_of(peers.begin(), peers.end(), [&](NodeNumber peer) {
-    return !contains(suspected, peer) && !(vnode.is_activated() && vnode.state().peers.find(peer));
-  });
-}
-
 // A vnode that has handed off its data remains in the set, but no longer hears from the owners.
 bool replicates(const vnode::Vnode& vnode) {
   return !vnode.roles().peers.empty() && !vnode.is_dropped();
@@ -207,7 +197,7 @@ void VnodeSet::tick(vnode::Turn& turn) {
     checkpoint(turn);
   bool needs_replacement = false;
   vnodes_.for_each([&](VnodeTable::Slot& vnode) {
-    if (vnode->needs_poll()) vnode.edit().poll(turn);
+    if (vnode->needs_poll() || turn.is_stopping) vnode.edit().poll(turn);
     needs_replacement |= vnode->is_dropped() && vnode->roles().is_serving();
   });
   // The node became an owner again while its replica was being erased.
@@ -259,6 +249,18 @@ void VnodeSet::flush(vnode::Turn& turn) {
 
 void VnodeSet::announce_all(vnode::Turn& turn) {
   vnodes_.for_each([&](VnodeTable::Slot& vnode) { vnode.edit().announce_to_all(turn); });
+}
+
+void VnodeSet::repeat_home_barriers(std::optional<NodeNumber> returned_peer, vnode::Turn& turn) {
+  vnodes_.for_each([&](VnodeTable::Slot& vnode) {
+    if (vnode->roles().home.node != identity_.node) return;
+    // A peer that was stopped as planned has executed no fallbacks.
+    const bool is_affected =
+        !returned_peer ||
+        (contains(vnode->roles().peers, *returned_peer) &&
+         (!turn.configuration.is_stopping(*returned_peer) || vnode->features().home.is_waiting()));
+    if (is_affected) vnode.edit().repeat_home_barrier(turn);
+  });
 }
 
 void VnodeSet::scrub_all(vnode::Turn& turn) {
@@ -322,6 +324,9 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uin
     const vnode::Roles& roles = vnode.roles();
     const bool receiving = roles.is_pending_owner && !roles.is_owner;
     stats.vnodes += !vnode.is_dropped();
+    const bool is_home = roles.has_database && roles.home.node == identity_.node;
+    stats.home_vnodes += is_home;
+    stats.waiting_home_vnodes += is_home && vnode.features().home.is_waiting();
     stats.corrupt_vnodes += vnode.is_corrupt() && !vnode.is_dropped();
     stats.moving_vnodes += roles.move_epoch != 0 && roles.is_serving();
     stats.receiving_vnodes += receiving;
@@ -329,7 +334,7 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uin
     stats.draining_vnodes += roles.is_draining && !vnode.is_dropped();
     stats.fetching_vnodes += vnode.is_fetching_snapshot();
     stats.catching_up_vnodes +=
-        vnode.is_catching_up() || awaits_peers(vnode, stats.suspected_members);
+        vnode.is_catching_up() || vnode.awaits_peers(stats.suspected_members);
     stats.dot_log_records += vnode.dot_log_records();
     stats.journaled_records += vnode.state().journaled.records().size();
     stats.uncollected_entries += vnode.due_entries();

@@ -50,6 +50,9 @@ class VnodeSet {
   void flush(vnode::Turn& turn);
   void announce_all(vnode::Turn& turn);  // every vnode sends its replication state to its peers
   void scrub_all(vnode::Turn& turn);     // every vnode starts comparing its entries with its peers'
+  // Repeats the barrier (H2) of the homes whose peer has become available again, or of all homes if
+  // `returned_peer` is nullopt.
+  void repeat_home_barriers(std::optional<NodeNumber> returned_peer, vnode::Turn& turn);
   // Handles a peer's anti-entropy heartbeat (digest_sender.h).
   void on_digest(const pb::PeerMessage& message, vnode::Turn& turn);
 

@@ -60,6 +60,7 @@ struct Edit {
   std::string result;                // the data for the response, set by the first step
   Hlc highest_hlc;                   // the highest timestamp used, if the step needed several
   uint64_t expanded_bytes = 0;       // key and result size, if they may far exceed the request
+  std::vector<std::string> unconfirmed_subkeys;  // see KeyMutationReply
 };
 
 // Returns the entry at `subkey`, or an empty entry if it is absent.

@@ -76,6 +76,27 @@ bool is_behind_quorum(const KeyMutation& mutation, const LoadedKey& key,
          !context.has_applied(mutation.causal_context->past);
 }
 
+// Returns the loaded entries that may have changed since the quorum read, and that W owners must
+// hold before a command without effect may report them (H7).
+std::vector<std::string> unconfirmed_subkeys(const KeyMutation& mutation, const LoadedKey& key) {
+  std::vector<std::string> subkeys;
+  if (!mutation.causal_context) return subkeys;
+  for (const KeyEntry& e : key.state.entries) {
+    const auto is_new = [&](const crdt::LiveDot& live) {
+      return !mutation.causal_context->past.contains(live.dot);
+    };
+    if (e.subkey != crdt::kSummarySubkey &&
+        std::any_of(e.entry->live.begin(), e.entry->live.end(), is_new))
+      subkeys.push_back(e.subkey);
+  }
+  // A member that was removed has no entry.
+  const std::vector<std::string>& named = key.selection->members;
+  if (redis::member_digest(redis::Summary::stored_in(key.state), key.state, named,
+                           mutation.digest_covers_all_members) != mutation.member_digest)
+    subkeys.insert(subkeys.end(), named.begin(), named.end());
+  return subkeys;
+}
+
 // Whether a large key is deleted in one step, by a tombstone. Without other owners, no concurrent
 // write needs to survive. Garbage collection removes the members later.
 bool uses_tombstone(const Program& program, const LoadedKey& key, bool is_sole_owner) {
@@ -213,6 +234,7 @@ class RedisType final : public DataType {
       editor.attach(key.last_subkey);
     }
     add_changes(editor, edit);
+    if (edit.changes.empty()) edit.unconfirmed_subkeys = unconfirmed_subkeys(mutation, key);
     return edit;
   }
 

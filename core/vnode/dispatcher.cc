@@ -99,6 +99,7 @@ void Dispatcher::on_durable(CommitGroup& group) {
   for (const AckWaiter& waiter : group.acks) ack_sender().acknowledge_durable(waiter);
   for (DelayedReply& reply : group.delayed_replies) reader().send_delayed_reply(std::move(reply));
   for (KeyRead& read : group.deferred_reads) reader().begin_deferred(std::move(read));
+  for (const HomeProbe& probe : group.home_probes) home().respond(probe);
   if (group.erases_vnode) return GroupCommitter(*this).finish_erase();
   if (!vnode.is_sole_owner()) {
     announcer().announce_if_urgent();
@@ -108,6 +109,7 @@ void Dispatcher::on_durable(CommitGroup& group) {
     announcer().acknowledge_gossip();
     snapshot_receiver().advance();
     handoff().advance();
+    home().advance();
   }
   if (group.is_spill) scrubber().compare_if_due();
   for (const std::string& encoded : group.deferred_messages) {
@@ -215,9 +217,11 @@ void Dispatcher::on_peer_update(NodeNumber from, const Announcer::PeerUpdate& up
 
 void Dispatcher::on_configuration_change() {
   const uint64_t old_partition_version = vnode.roles.partition_version;
+  const Home old_home = vnode.roles.home;
   vnode.update_roles(turn.configuration);
   features_.replication.update_roles(vnode.roles, old_partition_version);
   if (vnode.is_erased()) return;
+  home().on_configuration_change(old_home);
   ack_sender().send_delayed_acks();
   GroupCommitter(*this).end_sole_ownership();
   GroupCommitter(*this).erase_dropped_buckets();
@@ -248,6 +252,8 @@ void Dispatcher::sweep() {
 void Dispatcher::poll() {
   snapshot_sender().end_idle_sessions();
   announcer().announce_if_urgent();
+  // The peers' announcements start the catch-up.
+  if (!vnode.is_erased() && home().poll()) announcer().announce_to_all();
   collector().begin_strips();
   snapshot_receiver().poll();
 }

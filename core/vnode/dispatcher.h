@@ -10,6 +10,7 @@
 
 #include "core/vnode/gc/garbage_collector.h"
 #include "core/vnode/handoff.h"
+#include "core/vnode/home/home_barrier.h"
 #include "core/vnode/read/key_lister.h"
 #include "core/vnode/read/reader.h"
 #include "core/vnode/replication/ack_sender.h"
@@ -32,7 +33,8 @@ struct FeatureStates {
   SnapshotState snapshot;
   GarbageState gc;
   ScrubState scrub;
-  VORDB_FIELDS(FeatureStates, write, read, replication, snapshot, gc, scrub)
+  HomeState home;
+  VORDB_FIELDS(FeatureStates, write, read, replication, snapshot, gc, scrub, home)
 };
 
 class Dispatcher : Component {
@@ -54,14 +56,15 @@ class Dispatcher : Component {
   void finish_event();
 
   // A component must not be kept, because the facts that it was given may change.
-  Reader reader() { return {*this, features_.read, is_stale()}; }
-  KeyLister lister() { return {*this, features_.read}; }
+  Reader reader() { return {*this, features_.read, home(), is_stale()}; }
+  KeyLister lister() { return {*this, features_.read, home()}; }
+  HomeBarrier home() { return {*this, features_.home, is_stale()}; }
   Announcer announcer() { return {*this, features_.replication}; }
   DeltaSender delta_sender() { return {*this, features_.replication}; }
   Scrubber scrubber() { return {*this, features_.scrub, features_.snapshot.is_fetching()}; }
 
  private:
-  Writer writer() { return {*this, features_.write, is_stale()}; }
+  Writer writer() { return {*this, features_.write, home(), is_stale()}; }
   AckSender ack_sender() { return {*this, features_.replication}; }
   Gossip gossip() { return {*this, features_.replication}; }
   CatchUp catch_up() {

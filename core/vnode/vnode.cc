@@ -1,5 +1,6 @@
 #include "core/vnode/vnode.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/base/prefetch.h"
@@ -39,6 +40,12 @@ void Vnode::step(KeyList list, Turn& turn) { dispatcher(turn).lister().begin(std
 
 void Vnode::step(KeyPush push, Turn& turn) {
   run_event(turn, [&](Dispatcher& events) { events.delta_sender().begin_push(std::move(push)); });
+}
+
+void Vnode::step(const HomeProbe& probe, Turn& turn) { dispatcher(turn).home().receive(probe); }
+
+void Vnode::step(HomeStatus&& status, Turn& turn) {
+  dispatcher(turn).home().receive(std::move(status));
 }
 
 void Vnode::step(const pb::PeerMessage& message, Turn& turn) {
@@ -113,7 +120,15 @@ bool Vnode::needs_poll() const {
   const bool announces = features_.replication.has_urgent_announcement() && !state_.is_erased() &&
                          !state_.is_sole_owner();
   return announces || !state_.unstripped_entries.empty() || features_.snapshot.is_fetch_queued() ||
-         is_fetching_snapshot() || features_.snapshot.is_sending() || has_backlog();
+         is_fetching_snapshot() || features_.snapshot.is_sending() || has_backlog() ||
+         features_.home.is_waiting();
+}
+
+bool Vnode::awaits_peers(std::span<const NodeNumber> suspected) const {
+  if (!roles().is_owner || is_corrupt()) return false;
+  return std::any_of(roles().receivers.begin(), roles().receivers.end(), [&](NodeNumber peer) {
+    return !contains(suspected, peer) && !(is_activated() && state_.peers.find(peer));
+  });
 }
 
 // The log has a record for each merged mutation that was not trimmed yet. Lost mutations (voids)

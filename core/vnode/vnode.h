@@ -16,6 +16,7 @@
 //   write/        executes clients' mutations
 //   read/         serves reads and key listings
 //   replication/  exchanges deltas, announcements and gossip (repairs) with the other owners
+//   home/         decides which owner executes Redis commands
 //   snapshot/     transfers a full copy where gossip is insufficient
 //   gc/           deletes data that no owner needs any more
 //   scrub/        compares entry hashes with other owners
@@ -67,6 +68,8 @@ class Vnode {
   void step(KeyRead&& read, Turn& turn);
   void step(KeyList list, Turn& turn);
   void step(KeyPush push, Turn& turn);
+  void step(const HomeProbe& probe, Turn& turn);
+  void step(HomeStatus&& status, Turn& turn);
   void step(const pb::PeerMessage& message, Turn& turn);
   void step(DiskEvent event, Turn& turn);
   // Serves a read from the cache. Returns nullopt if the caller must send a KeyRead instead.
@@ -82,6 +85,8 @@ class Vnode {
   // Returns a hash of the last announcement with the current timestamps, which the shard includes
   // in its heartbeat. Returns nullopt if the vnode has changed and must send a full announcement.
   std::optional<VnodeHeartbeat> make_heartbeat(Turn& turn) const;
+  // Makes a home fetch the writes of its peers before it executes further Redis commands (H2).
+  void repeat_home_barrier(Turn& turn) { dispatcher(turn).home().repeat(); }
   // Begins a scrub now: compares the data with that of every other owner, using hashes.
   void scrub(Turn& turn);
   // Records that `hlc` was announced, so that later mutations get a higher timestamp.
@@ -144,6 +149,9 @@ class Vnode {
   }
   bool is_fetching_snapshot() const { return features_.snapshot.is_fetching(); }
   bool is_catching_up() const { return features_.replication.is_catching_up(); }
+  // Whether the vnode cannot know yet which writes it has missed. Any single peer may be the only
+  // one that has a write, so it must hear from all that are not `suspected`.
+  bool awaits_peers(std::span<const NodeNumber> suspected) const;
   // An upper bound on the number of replication log records. It is too high after a restart.
   uint64_t dot_log_records() const;
   bool is_scrubbing() const { return features_.scrub.in_progress(); }

@@ -36,7 +36,11 @@ inline constexpr std::array<const char*, kLoopEventCount + std::variant_size_v<M
                    "node_rejoined",
                    "service_changed",
                    "shard_report",
-                   "observation"};
+                   "observation",
+                   "home_probe",
+                   "home_status",
+                   "node_stopping",
+                   "link_changed"};
 static_assert(kEventNames.back() != nullptr, "kEventNames must have an entry for every message");
 
 inline constexpr const char* kActorNames[] = {"membership", "coordinator", "vnode"};

@@ -65,14 +65,16 @@ void encode_error(const std::optional<ClientError>& from, Reply* to) {
   error->set_message(from->message);
   error->set_hint(from->hint);
   error->set_expected(from->expected_type);
+  error->set_problem(uint32_t(from->problem));
 }
 
 template <typename Reply>
 std::optional<ClientError> decode_error(const Reply& from) {
   if (!from.failed()) return std::nullopt;
   const pb::PeerError& error = from.error();
-  return ClientError{ErrorCode(error.code()), Outcome(error.outcome()), error.message(),
-                     error.hint(), error.expected()};
+  return ClientError{ErrorCode(error.code()), Outcome(error.outcome()),
+                     error.message(),         error.hint(),
+                     error.expected(),        ReplicaProblem(error.problem())};
 }
 
 absl::Status decode_entries(const pb::ReadReply& from, std::shared_ptr<const KeyState>* to) {
@@ -111,6 +113,7 @@ void encode_body(const KeyMutation& from, pb::PeerMessage* out) {
   to->set_recounted(from.digest_covers_all_members);
   to->set_checks_node_context(from.checks_node_context);
   to->set_has_read_first(from.has_read_first);
+  to->set_home_role(uint32_t(from.home_role));
   to->set_min_hlc(from.min_hlc.word);
   encode_context(from.node_context.get(), to->mutable_node_context());
 }
@@ -126,6 +129,7 @@ void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
   to->set_result(from.result);
   to->set_in_progress(from.is_in_progress);
   to->set_needs_read(from.needs_read);
+  for (const std::string& subkey : from.unconfirmed_subkeys) to->add_unconfirmed_subkeys(subkey);
 }
 
 void encode_body(const KeyRead& from, pb::PeerMessage* out) {
@@ -140,6 +144,7 @@ void encode_body(const KeyRead& from, pb::PeerMessage* out) {
   to->set_now_ms(from.now_ms);
   to->set_single_replica(from.single_replica);
   to->set_limit_bytes(from.max_bytes);
+  to->set_home_role(uint32_t(from.home_role));
   to->set_scan(uint32_t(from.scan));
   encode_context(from.causal_context.get(), to->mutable_context());
 }
@@ -169,7 +174,9 @@ void encode_body(const KeyReadReply& from, pb::PeerMessage* out) {
 }
 
 void encode_body(const KeyList& from, pb::PeerMessage* out) {
+  out->set_partition_version(from.partition_version);
   pb::ListRequest* to = out->mutable_list();
+  to->set_home_role(uint32_t(from.home_role));
   encode_origin(from, to->mutable_origin());
   to->set_bucket_id(from.bucket);
   to->set_after(from.after);
@@ -205,6 +212,20 @@ void encode_body(const KeyAck& from, pb::PeerMessage* out) {
   to->set_rejected(from.is_rejected);
 }
 
+void encode_body(const HomeProbe& from, pb::PeerMessage* out) {
+  pb::HomeProbe* to = out->mutable_home_probe();
+  to->set_id(from.id);
+  to->set_home_epoch(from.home_epoch);
+}
+
+void encode_body(const HomeStatus& from, pb::PeerMessage* out) {
+  pb::HomeStatus* to = out->mutable_home_status();
+  to->set_id(from.id);
+  to_pb(from.clock, to->mutable_clock());
+  to->set_hlc(from.hlc.word);
+  if (from.ready_epoch) to->set_ready_epoch(*from.ready_epoch);
+}
+
 PlacementId placement_of(const pb::PeerMessage& message) {
   return PlacementId{uint8_t(message.replication_n()), uint16_t(message.partition())};
 }
@@ -236,6 +257,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
   to->expires_at_ms = from.expires_at_ms();
   to->checks_node_context = from.checks_node_context();
   to->has_read_first = from.has_read_first();
+  to->home_role = HomeRole(from.home_role());
   to->min_hlc = Hlc{from.min_hlc()};
   if (absl::Status status = decode_context(from.node_context(), &to->node_context); !status.ok())
     return status;
@@ -255,6 +277,8 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutationReply* to) {
   to->result = from.result();
   to->is_in_progress = from.in_progress();
   to->needs_read = from.needs_read();
+  to->unconfirmed_subkeys.assign(from.unconfirmed_subkeys().begin(),
+                                 from.unconfirmed_subkeys().end());
   return absl::OkStatus();
 }
 
@@ -271,6 +295,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyRead* to) {
   to->now_ms = from.now_ms();
   to->single_replica = from.single_replica();
   to->max_bytes = from.limit_bytes();
+  to->home_role = HomeRole(from.home_role());
   to->scan = MemberScan(from.scan());
   to->subkeys.assign(from.subkeys().begin(), from.subkeys().end());
   return decode_context(from.context(), &to->causal_context);
@@ -299,6 +324,8 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyList* to) {
   to->after = from.after();
   to->limit = from.limit();
   to->now_ms = from.now_ms();
+  to->home_role = HomeRole(from.home_role());
+  to->partition_version = message.partition_version();
   return absl::OkStatus();
 }
 
@@ -334,6 +361,20 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyAck* to) {
   to->node = message.from_node();
   to->source = or_sender(from.source(), message);
   to->is_rejected = from.rejected();
+  return absl::OkStatus();
+}
+
+absl::Status decode_body(const pb::PeerMessage& message, HomeProbe* to) {
+  const pb::HomeProbe& from = message.home_probe();
+  *to = {message.from_node(), placement_of(message), from.id(), from.home_epoch()};
+  return absl::OkStatus();
+}
+
+absl::Status decode_body(const pb::PeerMessage& message, HomeStatus* to) {
+  const pb::HomeStatus& from = message.home_status();
+  *to = {message.from_node(), placement_of(message), from.id(), clock_from_pb(from.clock()),
+         Hlc{from.hlc()}};
+  if (from.has_ready_epoch()) to->ready_epoch = from.ready_epoch();
   return absl::OkStatus();
 }
 
@@ -377,6 +418,10 @@ absl::StatusOr<Envelope> from_peer(const pb::PeerMessage& message) {
       return envelope_of<KeyList>(message, ActorKind::kVnode);
     case Body::kPushRequest:
       return envelope_of<KeyPush>(message, ActorKind::kVnode);
+    case Body::kHomeProbe:
+      return envelope_of<HomeProbe>(message, ActorKind::kVnode);
+    case Body::kHomeStatus:
+      return envelope_of<HomeStatus>(message, ActorKind::kVnode);
     case Body::kMutateReply:
       return envelope_of<KeyMutationReply>(message, ActorKind::kCoordinator);
     case Body::kReadReply:
@@ -396,6 +441,8 @@ ActorKind peer_target(const pb::PeerMessage& message) {
     case Body::kRead:
     case Body::kList:
     case Body::kPushRequest:
+    case Body::kHomeProbe:
+    case Body::kHomeStatus:
       return ActorKind::kVnode;
     case Body::kClusterMessage:
       return ActorKind::kMembership;

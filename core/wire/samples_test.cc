@@ -241,7 +241,7 @@ Configuration sample_configuration() {
   next.partitions[0].move_epoch = next.partitions[0].partition_version = next.epoch;
   next.partitions[0].next_owners = {1, 2};
   next.partitions[1].draining_owners = {3};
-  next.removed_epoch = 16;
+  next.removed_epoch = kFirstEpoch;
   next.recent_operations = {7, 0x0102030405060708};
   return next;
 }

@@ -20,11 +20,12 @@ namespace vordb::io {
 // Event counts, indexed by the kind of actor (one of the node's state machines) and by the number
 // (tag) of the message type.
 struct TelemetryCounts {
-  static constexpr int kTags = 32;
+  static constexpr int kTags = 64;
 
   std::array<std::array<uint64_t, kTags>, kActorKindCount> events_received{};
   std::array<std::array<uint64_t, kTags>, kActorKindCount> messages_sent{};
   uint64_t constraint_violations = 0;
+  uint64_t fallbacks = 0;
 };
 
 class LogTelemetry final : public Telemetry {
@@ -40,6 +41,7 @@ class LogTelemetry final : public Telemetry {
   // State transitions are recorded only in tests.
   void record_transition(ActorKind, uint8_t) override {}
   void record_violation(std::string_view constraint) override;
+  void record_fallback(uint64_t key_hash) override;
   void log(LogLevel level, std::string_view text) override;
 
   const TelemetryCounts& counts() const { return counts_; }
@@ -53,6 +55,7 @@ class LogTelemetry final : public Telemetry {
   uint16_t shard_;
   std::shared_ptr<spdlog::logger> logger_;
   TelemetryCounts counts_;
+  uint64_t next_fallback_log_us_ = 0;
 };
 
 }  // namespace vordb::io

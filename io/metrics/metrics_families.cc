@@ -104,6 +104,19 @@ constexpr StatMetric kStatMetrics[] = {
      "Replication lag in seconds: the current time minus the time up to which all replicas have "
      "all writes, for the partition that is furthest behind; 0 if all have converged.",
      MetricType::Gauge, true, 1000},
+    {&ShardStats::home_vnodes, "vordb_home_vnodes",
+     "Partition replicas (vnodes) on this node that are homes, and so execute Redis commands.",
+     MetricType::Gauge},
+    {&ShardStats::waiting_home_vnodes, "vordb_waiting_home_vnodes",
+     "Homes on this node that have yet to confirm that they have the writes of all other replicas.",
+     MetricType::Gauge},
+    {&ShardStats::lost_members, "vordb_lost_members_total",
+     "Members whose data was lost: they were removed without a handoff, or rebuilt after "
+     "corruption.",
+     MetricType::Counter, true},
+    {&ShardStats::started_after_failure, "vordb_started_after_failure",
+     "1 if this node's previous process exited without handing over its homes, otherwise 0.",
+     MetricType::Gauge, true},
     {&ShardStats::moving_vnodes, "vordb_moving_vnodes",
      "Partition replicas (vnodes) on this node whose partition is moving to new owners.",
      MetricType::Gauge},
@@ -343,8 +356,16 @@ static void append_telemetry_families(const std::vector<ShardSample>& samples,
                                    "Messages sent to the state machines (actors) of other shards "
                                    "and nodes, by actor and message kind.",
                                    samples, &TelemetryCounts::messages_sent));
-  uint64_t violated = 0;
-  for (const ShardSample& sample : samples) violated += sample.telemetry.constraint_violations;
+  uint64_t violated = 0, fallbacks = 0;
+  for (const ShardSample& sample : samples) {
+    violated += sample.telemetry.constraint_violations;
+    fallbacks += sample.telemetry.fallbacks;
+  }
+  families->push_back(single_value_family(
+      "vordb_redis_fallbacks_total",
+      "Redis reads and writes that this node executed without the guarantee of a single order, "
+      "because a home replica or one of its peers had failed.",
+      MetricType::Counter, double(fallbacks)));
   families->push_back(single_value_family("vordb_constraints_violated_total",
                                           "Client requests and peer messages rejected for "
                                           "violating a constraint of the protocol schema.",

@@ -510,6 +510,13 @@ void AdminService::submit_change(ClusterChange change, AdminCallback<AdminOutcom
   shards_.front()->change_cluster(change);
 }
 
+void AdminService::hand_over(AdminCallback<AdminOutcome> done) {
+  shards_.front()->post([this, done = std::move(done)]() mutable {
+    pending_commands_[++last_request_id_].done = std::move(done);
+    shards_.front()->change_cluster({ClusterChange::Kind::kStop, last_request_id_, ""});
+  });
+}
+
 void AdminService::complete_command(ClusterChangeReply reply) {
   const auto found = pending_commands_.find(reply.request);
   if (found == pending_commands_.end()) return;  // already timed out

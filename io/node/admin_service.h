@@ -53,6 +53,9 @@ class AdminService final : public NodeAdmin {
   // thread.
   void complete_command(ClusterChangeReply reply);
 
+  // Submits ClusterChange::Kind::kStop. Thread-safe.
+  void hand_over(AdminCallback<AdminOutcome> done);
+
   // Describes this node for the health check of a peer. Thread-safe.
   void report(std::function<void(const pb::NodeReport&)> done);
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <future>
 #include <latch>
 #include <mutex>
 #include <optional>
@@ -108,7 +109,7 @@ struct Runtime::Impl {
   PeerLinkPool peers;
   AdminService admin_service;
   std::shared_ptr<RedisNodeState> redis_node =
-      std::make_shared<RedisNodeState>(options.version, options.node.node_id, logger);
+      std::make_shared<RedisNodeState>(options.version, options.node.node_id);
   std::unique_ptr<RecorderDirectory> recordings;  // null if the recorder is off or failed to start
   std::unique_ptr<RocksStore> store;
   std::vector<std::unique_ptr<ShardLoop>> shards;
@@ -180,6 +181,10 @@ void Runtime::Impl::make_shards() {
   }
   admin_service.attach(std::move(loops), *store, recordings.get());
   peer_shared->report_source = [this](auto done) { admin_service.report(std::move(done)); };
+  peer_shared->on_link_change = [this](const std::string& address, bool is_open, uint64_t id) {
+    shards.front()->deliver(
+        {Envelope{ActorId{ActorKind::kMembership, 0, {}}, LinkChanged{address, is_open, id}}});
+  };
   peers.attach(std::move(contexts));
 }
 
@@ -259,6 +264,22 @@ void Runtime::reload_secrets() {
   }
   in_use->wait();
   impl_->files.log_changes();
+}
+
+absl::Status Runtime::hand_over(const std::function<bool()>& is_interrupted) {
+  // The membership actor responds within 3 s, unless its shard is blocked.
+  constexpr int kMaxPolls = 200;
+  constexpr std::chrono::milliseconds kPollInterval{20};
+  const auto promise = std::make_shared<std::promise<AdminOutcome>>();
+  std::future<AdminOutcome> outcome = promise->get_future();
+  impl_->admin_service.hand_over(
+      [promise](AdminOutcome result) { promise->set_value(std::move(result)); });
+  for (int poll = 0; poll < kMaxPolls && !is_interrupted(); ++poll) {
+    if (outcome.wait_for(kPollInterval) != std::future_status::ready) continue;
+    const std::optional<ClientError> error = outcome.get().error;
+    return error ? absl::UnavailableError(error->message) : absl::OkStatus();
+  }
+  return absl::DeadlineExceededError("the handover did not complete");
 }
 
 bool Runtime::drain(uint64_t timeout_ms, const std::function<void()>& on_extended,

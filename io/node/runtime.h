@@ -81,6 +81,11 @@ class Runtime {
   // the shards have applied the change, so call it while they run, from a single non-shard thread.
   void reload_secrets();
 
+  // Moves the node's home replicas to other members, and keeps serving meanwhile. Call it before
+  // drain(). Blocks for up to 4 s, or until `is_interrupted` returns true. After an error, other
+  // members see the exit as a failure.
+  absl::Status hand_over(const std::function<bool()>& is_interrupted);
+
   // Stops accepting requests and completes those in flight. Returns true once all responses are
   // sent and all commits are done, or false after `timeout_ms` in which no request has made
   // progress. Calls `on_extended` on this thread whenever progress has extended the timeout.

@@ -26,8 +26,8 @@ namespace vordb::io {
 inline constexpr size_t kPeerHeaderBytes = 20;
 
 // The range of protocol versions that this binary supports.
-inline constexpr uint32_t kMinPeerVersion = 3;
-inline constexpr uint32_t kMaxPeerVersion = 3;
+inline constexpr uint32_t kMinPeerVersion = 4;
+inline constexpr uint32_t kMaxPeerVersion = 4;
 
 inline constexpr NodeNumber kReportRequest = UINT32_MAX;  // not a member number
 

@@ -297,6 +297,7 @@ bool PeerLink::handle_batch(std::string_view payload) {
   ++shared_->counters.connections_opened;
   peer_hello_ = std::move(*welcome.mutable_responder());
   shared_->logger->info("connected to peer {} at {}", peer_name(peer_hello_), address_);
+  if (shared_->on_link_change) shared_->on_link_change(address_, true, peer_hello_.start_id());
   schedule_keepalive();
   write();
   notify_waiters(&peer_hello_, "");
@@ -405,6 +406,7 @@ void PeerLink::on_keepalive_timer() {
 // Queued messages are dropped. Their senders retry or use other replicas.
 void PeerLink::fail(const std::string& reason) {
   if (is_connected()) ++shared_->counters.connections_lost;
+  if (last_failure_.empty() && shared_->on_link_change) shared_->on_link_change(address_, false, 0);
   if (reason != last_failure_) {
     shared_->logger->warn("peer at {}: {}", address_, reason);
     last_failure_ = reason;

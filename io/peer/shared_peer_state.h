@@ -92,6 +92,10 @@ class SharedPeerState {
   // is called on any thread, and calls its argument once, on any thread.
   std::function<void(std::function<void(const pb::NodeReport&)>)> report_source;
 
+  // Called when a link's connection opens or fails, on the link's thread. Must be set before the
+  // first link is created. `start_id` identifies the peer's process if the connection is open.
+  std::function<void(const std::string& address, bool is_open, uint64_t start_id)> on_link_change;
+
   PeerIdentity identity() const {
     const std::lock_guard<std::mutex> lock(mutex_);
     return identity_;

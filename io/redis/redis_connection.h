@@ -87,9 +87,6 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   void audit_reply(const std::string& bucket, ClientReply* reply) override {
     login_.audit_reply(login_.user(), reply->operation, bucket, reply);
   }
-  void warn_about_unsafe_lock() override {
-    server_state_.node->warn_about_unsafe_lock(login_.address());
-  }
   redis::ServerInfo server_info() const override { return server_state_.node->server_info(); }
   void update_client_list(const redis::ClientInfo& client) override {
     if (!is_closed_) server_state_.node->update_client_list(client);

@@ -1,6 +1,5 @@
 #include "io/redis/redis_node_state.h"
 
-#include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <utility>
@@ -16,12 +15,8 @@ constexpr size_t kMaxParameters = 256;
 
 }  // namespace
 
-RedisNodeState::RedisNodeState(std::string version, std::string node_id,
-                               std::shared_ptr<spdlog::logger> logger)
-    : version_(std::move(version)),
-      node_id_(std::move(node_id)),
-      logger_(std::move(logger)),
-      started_us_(steady_us()) {}
+RedisNodeState::RedisNodeState(std::string version, std::string node_id)
+    : version_(std::move(version)), node_id_(std::move(node_id)), started_us_(steady_us()) {}
 
 redis::ServerInfo RedisNodeState::server_info() const {
   const uint64_t resident_bytes = process_resident_bytes();
@@ -63,14 +58,6 @@ bool RedisNodeState::set_parameter(const std::string& name, std::string_view val
   if (parameters_.size() >= kMaxParameters && !parameters_.contains(name)) return false;
   parameters_[name] = value;
   return true;
-}
-
-void RedisNodeState::warn_about_unsafe_lock(const std::string& address) {
-  if (has_warned_.exchange(true)) return;
-  logger_->warn(
-      "the Redis client at {} sent SET with NX and an expiration time, which is often used as a "
-      "lock; on several nodes, two clients can both acquire it. See docs/guide/redis.md",
-      address);
 }
 
 }  // namespace vordb::io

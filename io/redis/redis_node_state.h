@@ -5,7 +5,6 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -13,15 +12,11 @@
 
 #include "core/redis/session_host.h"
 
-namespace spdlog {
-class logger;
-}
-
 namespace vordb::io {
 
 class RedisNodeState {
  public:
-  RedisNodeState(std::string version, std::string node_id, std::shared_ptr<spdlog::logger> logger);
+  RedisNodeState(std::string version, std::string node_id);
 
   // The port of the listener; 0 if there is none.
   uint16_t port() const { return port_; }
@@ -37,17 +32,12 @@ class RedisNodeState {
   // Returns false if too many parameters are set.
   bool set_parameter(const std::string& name, std::string_view value);
 
-  // Warns that SET with NX is not a safe lock in a cluster. Logs at most once per process.
-  void warn_about_unsafe_lock(const std::string& address);
-
  private:
   const std::string version_;
   const std::string node_id_;
-  const std::shared_ptr<spdlog::logger> logger_;
   const uint64_t started_us_;
   std::atomic<uint16_t> port_ = 0;
   std::atomic<uint64_t> last_client_id_ = 0;
-  std::atomic<bool> has_warned_ = false;
 
   mutable std::mutex mutex_;
   std::map<uint64_t, redis::ClientInfo> clients_;

@@ -116,8 +116,7 @@ struct ClientPorts {
   ShardMetrics metrics;
   HttpServer http{loop, backend, node, {}, metrics, access};
   FrameServer frames{loop, backend, {}, metrics, access};
-  RedisServer redis{loop,    backend, {},
-                    metrics, access,  std::make_shared<RedisNodeState>("0", "n", kSilentLog)};
+  RedisServer redis{loop, backend, {}, metrics, access, std::make_shared<RedisNodeState>("0", "n")};
 };
 
 struct PeerPort {

@@ -64,7 +64,7 @@ TEST_CASE("configuration oracle: detects two configurations with the same epoch"
   o.oracle.on_configuration(1, 0, with_bucket(first, "b"));
   REQUIRE(o.findings.violations().size() == 1);
   CHECK(o.findings.violations()[0].text ==
-        "n1 uses a configuration of epoch 17 that differs from the one used by n0");
+        "n1 uses a configuration of epoch 33 that differs from the one used by n0");
 }
 
 TEST_CASE("configuration oracle: detects a return to an earlier epoch") {
@@ -75,7 +75,7 @@ TEST_CASE("configuration oracle: detects a return to an earlier epoch") {
   o.oracle.on_configuration(0, second.epoch, first);
   REQUIRE(o.findings.violations().size() == 1);
   CHECK(o.findings.violations()[0].text ==
-        "n0 uses a configuration of epoch 16 after using epoch 17");
+        "n0 uses a configuration of epoch 32 after using epoch 33");
 }
 
 TEST_CASE("configuration oracle: a node forced to continue alone forms a separate cluster") {

@@ -71,6 +71,8 @@ const char* to_string(Property property) {
                                                          "cpu_cost_bounded",
                                                          "redis_no_lost_writes",
                                                          "redis_sequential",
+                                                         "redis_linearizable",
+                                                         "redis_no_disruption",
                                                          "redis_summaries",
                                                          "timeline_expectations",
                                                          "timeline_steps_run",

@@ -79,7 +79,9 @@ enum class Property : uint8_t {
   kCpuCostBounded,           // I8
   kRedisNoLostWrites,        // I1 I3
   kRedisSequential,          // I4
-  kRedisSummaries,           // a Redis key's stored metadata agrees with its contents
+  kRedisLinearizable,
+  kRedisNoDisruption,
+  kRedisSummaries,  // a Redis key's stored metadata agrees with its contents
   kTimelineExpectations,
   kTimelineStepsRun,
   kCanary,  // fails on purpose, to test failure reporting

@@ -145,6 +145,12 @@ const char* describe_property(Property property) {
     case Property::kRedisNoLostWrites:
       return "No acknowledged Redis increment or addition is lost, even if transactions drain its "
              "key.";
+    case Property::kRedisLinearizable:
+      return "Redis commands on one key are linearizable through all nodes, unless a node has "
+             "counted a fallback for that key or a disk was lost.";
+    case Property::kRedisNoDisruption:
+      return "If nodes only restart, upgrade, join and leave, no Redis command fails or falls "
+             "back.";
     case Property::kRedisSequential:
       return "With W+R > N, a Redis key with one client behaves as it would on a single server.";
     case Property::kRedisSummaries:

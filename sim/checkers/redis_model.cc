@@ -143,6 +143,16 @@ size_t RedisModel::transaction_members() const {
   return most;
 }
 
+std::string RedisModel::describe() const {
+  std::string text;
+  for (const auto& [name, key] : keys_) {
+    absl::StrAppend(&text, name, ": ", key.type == Type::kSet ? "set" : "", "\"", key.text, "\"");
+    for (const auto& [member, value] : key.members) absl::StrAppend(&text, " ", member, "=", value);
+    absl::StrAppend(&text, " expires ", key.expires_at, ";");
+  }
+  return text;
+}
+
 RedisValue RedisModel::run(const RedisCommand& command) {
   const std::string& name = command[0];
   if (name == "ECHO") return resp::bulk(command[1]);

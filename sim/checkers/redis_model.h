@@ -44,6 +44,8 @@ class RedisModel {
   // The number of members of the largest set or hash that the open transaction names first in a
   // command.
   size_t transaction_members() const;
+  // Returns the keys as text, which differs for different states.
+  std::string describe() const;
 
  private:
   enum class Type : uint8_t { kString, kSet, kHash };

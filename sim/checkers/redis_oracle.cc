@@ -9,13 +9,12 @@
 
 namespace vordb::sim {
 
-namespace {
-
-// The errors that, according to docs/guide/redis.md, mean that a command had no effect.
 bool is_redis_rejection(const RedisValue& reply) {
   return reply.is_error("NOREPLICAS") || reply.is_error("CLUSTERDOWN") ||
          reply.is_error("LOADING") || reply.is_error("READONLY") || reply.is_error("OOM");
 }
+
+namespace {
 
 bool is_redis_failure(const RedisValue& reply) {
   return is_redis_rejection(reply) || reply.is_error("UNCERTAIN") ||

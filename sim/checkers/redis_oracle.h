@@ -27,6 +27,9 @@ struct RedisExchange {
   bool has_run_unobserved = false;
 };
 
+// Whether the reply is an error that, according to docs/guide/redis.md, implies no effect.
+bool is_redis_rejection(const RedisValue& reply);
+
 // Applies the exchange to `model` and checks the replies. A transaction may be rejected as too
 // large only if its key has more than `max_members` members. Returns false if the state of the
 // keys has become unknown.

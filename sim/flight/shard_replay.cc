@@ -256,6 +256,7 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
   void record_received(ActorKind, uint8_t) override {}
   void record_sent(ActorKind, uint8_t) override {}
   void record_transition(ActorKind, uint8_t) override {}
+  void record_fallback(uint64_t) override {}
   void record_violation(std::string_view) override {}
   void log(LogLevel, std::string_view text) override { observer_->on_log(text); }
 

@@ -40,6 +40,7 @@ namespace {
 
 constexpr size_t kVictim = 0;
 constexpr size_t kMaxSamples = 60;  // per message type
+constexpr size_t kMaxWaiting = 32;
 constexpr int kRounds = kSanitized ? 1 : 4;
 constexpr int kMutations = 2500;    // per round
 constexpr int kCheckInterval = 25;  // mutations between two checks of the victim
@@ -94,6 +95,7 @@ class Cluster {
     create("strict", BucketType::kLww, 3, 2, 2);
     create("counts", BucketType::kPnCounter, 3, 1, 1);
     create("short", BucketType::kOrswot, 3, 1, 1, 2);
+    create("cache", BucketType::kRedis, 3, 1, 1);  // its homes probe their peers
     run_workload("a");
     // Without deltas, data travels in pushes and later in gossip.
     harness.drop_filter = [](const pb::PeerMessage& m) { return m.has_delta() || m.has_gossip(); };
@@ -328,7 +330,10 @@ FuzzStats run_fuzzer(uint64_t seed, Forgery forgery, int mutations) {
                                                         {Operation::kListKeys, "one"},
                                                         {Operation::kGet, "pair"},
                                                         {Operation::kGet, "strict"}}) {
-      waiting.push_back(harness.submit(kVictim, make_request(operation, bucket, "w")));
+      // A forged message can stall them until they time out. Too many would overload the node.
+      std::erase_if(waiting, [&](ClientId client) { return harness.reply(client) != nullptr; });
+      if (waiting.size() < kMaxWaiting)
+        waiting.push_back(harness.submit(kVictim, make_request(operation, bucket, "w")));
     }
     for (const ClusterHarness::SentMessage& sent : harness.sent_messages) {
       pb::PeerMessage request;

@@ -31,8 +31,9 @@ enum class EventKind : uint8_t {
   kOpenLoop,      // the open-loop load sends the requests that are due
   kScriptedStep,  // a scripted scenario step is due
   kRedisLoad,     // the Redis clients send their next requests
+  kExit,          // a node that has handed over its homes exits if it is idle
 };
-inline constexpr int kEventKinds = int(EventKind::kRedisLoad) + 1;
+inline constexpr int kEventKinds = int(EventKind::kExit) + 1;
 
 const char* to_string(EventKind kind);
 

@@ -67,6 +67,17 @@ constexpr MessageSpec updates(Body body) {
                                {S::kSuperseded, S::kUnfenced, S::kDraining, S::kFormerOwner}});
 }
 
+// A message of a home's barrier. It needs no fence, so any state may receive it.
+constexpr MessageSpec home_message(Body body, const Cells& cells) {
+  const MessageSpec row{false, int(body), ActorKind::kVnode, ActorKind::kVnode, {}};
+  const Cells defaults = {
+      {S::kNotCreated, S::kAbsent, S::kDropped, S::kDropping, S::kUnfenced, S::kDraining,
+       S::kFormerOwner, S::kReceiving, S::kCaughtUp, S::kIncomplete, S::kOwner},
+      {},
+      {S::kCorrupt, S::kSuperseded, S::kFromSelf}};
+  return with_cells(with_cells(with_dispatch_checks(row), defaults), cells);
+}
+
 // A message between members. `cells` adds the states that are specific to this body.
 constexpr MessageSpec between_members(Inner body, const Cells& cells) {
   const MessageSpec row{true, int(body), ActorKind::kMembership, ActorKind::kMembership, {}};
@@ -125,6 +136,8 @@ constexpr std::array<MessageSpec, kMessageTypeCount> kTable = {
     with_cells(
         with_dispatch_checks({false, int(Body::kDigest), ActorKind::kVnode, ActorKind::kVnode, {}}),
         {{S::kShard}, {}, {}}),
+    home_message(Body::kHomeProbe, {}),
+    home_message(Body::kHomeStatus, {{}, {}, {S::kNotCreated, S::kAbsent}}),
 
     // ---- coordinator to vnode
     vnode_request(Body::kMutate,

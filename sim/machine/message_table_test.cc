@@ -35,6 +35,12 @@ const Descriptor* body_type(const MessageSpec& row) {
   return parent->FindFieldByNumber(row.body)->message_type();
 }
 
+// These are dispatched like requests, because they need no fence.
+bool is_home_message(const MessageSpec& row) {
+  const pb::PeerMessage message = with_body(row);
+  return message.has_home_probe() || message.has_home_status();
+}
+
 }  // namespace
 
 TEST_CASE("message table: every body of the schema has one row") {
@@ -64,7 +70,8 @@ TEST_CASE("message table: the receiver matches the dispatch target") {
     if (message.has_digest()) continue;
     CHECK_MESSAGE(row.to == peer_target(message), row.name());
     const bool between_vnodes = row.from == ActorKind::kVnode && row.to == ActorKind::kVnode;
-    CHECK_MESSAGE(between_vnodes == is_between_vnodes(message), row.name());
+    CHECK_MESSAGE(between_vnodes == (is_between_vnodes(message) || is_home_message(row)),
+                  row.name());
   }
 }
 
@@ -101,7 +108,7 @@ TEST_CASE("message table: a row lists only states of its receiving actor") {
     // A process running on a clone of this node's disk sends messages under this member's number.
     const bool between_members = row.is_cluster && row.is_possible(ReceiverState::kWrongMember);
     CHECK(row.is_possible(ReceiverState::kFromSelf) ==
-          (row.from == ActorKind::kCoordinator || between_members));
+          (row.from == ActorKind::kCoordinator || between_members || is_home_message(row)));
   }
 }
 

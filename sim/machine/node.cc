@@ -20,6 +20,7 @@ namespace vordb::sim {
 namespace {
 
 constexpr uint64_t kMaxCompletionUs = 20;
+constexpr uint64_t kLinkReportUs = 100;
 constexpr uint64_t kMaxTurnUs = 40;
 constexpr uint64_t kMaxTickJitterUs = 5'000;
 
@@ -215,6 +216,17 @@ void SimNode::report_configuration(uint16_t shard) {
   }
 }
 
+void SimNode::report_fallbacks() {
+  for (const uint64_t key_hash : telemetry_stats_.new_fallbacks)
+    host_->on_fallback(number_, key_hash);
+  telemetry_stats_.new_fallbacks.clear();
+}
+
+void SimNode::report_link(LinkChanged link) {
+  deliver_local({ActorId{ActorKind::kMembership, 0, {}}, std::move(link)},
+                host_->now_us() + kLinkReportUs);
+}
+
 bool SimNode::change_cluster(const ClusterChange& change) {
   if (!is_up_) return false;
   call_shard(0, [&](Shard& shard, Env& env) { shard.change_cluster(change, env); });
@@ -268,6 +280,7 @@ void SimNode::deliver_operator_reply(ClusterChangeReply&& reply) {
 }
 
 void SimNode::deliver_reply(ClientId client, ClientReply reply) {
+  report_fallbacks();  // the reply may be that of a fallback
   host_->findings().record_check(Property::kExactlyOneResponse, true);
   const auto found = open_requests_.find(client);
   if (found == open_requests_.end()) {

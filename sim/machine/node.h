@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "core/api/messages.h"
 #include "core/base/box.h"
 #include "core/env/buggify.h"
 #include "core/env/knob_refs.h"
@@ -61,6 +62,8 @@ class NodeHost {
   // Takes the payload of a kPeerMessage event; nullopt if it was lost. Call once per event.
   virtual std::optional<PeerBytes> take_peer_message(const Event& event) = 0;
   virtual void on_redis_reply(uint32_t client, uint32_t tag, const ClientReply& reply) = 0;
+  // Reports that a node has counted a fallback (Telemetry::record_fallback).
+  virtual void on_fallback(uint32_t node, uint64_t key_hash) = 0;
   virtual void on_operator_response(uint32_t node, ClusterChangeReply&& reply) = 0;
   // Reports that the node has reached a crash point (a step at which crashes are injected).
   virtual void on_crash_point(uint32_t node, CrashPoint point) = 0;
@@ -101,6 +104,10 @@ class SimNode : public SimNetworkHost, private Buggify {
   }
   // Submits an administrative request to shard 0. Returns false if the node is down.
   bool change_cluster(const ClusterChange& change);
+  // Informs the process that its connection to a peer has changed. The node must be up.
+  void report_link(LinkChanged link);
+  // The ID with which the process identifies itself to peers. The node must be up.
+  uint64_t peer_start_id() const { return interfaces_[0].network.start_id(); }
   // Starts a scrub, which compares all partitions with their other owners. The node must be up.
   void start_scrub();
 
@@ -211,11 +218,13 @@ class SimNode : public SimNetworkHost, private Buggify {
     charge_cpu(1000 *
                (cpu_cost_.event_us + cpu_cost_.record_us * (disk_.records_read() - records_read)));
     report_configuration(shard);
+    report_fallbacks();
   }
   void charge_cpu(uint64_t ns);
   void schedule_cpu_free();
   void dispatch(const Event& event);
   void report_configuration(uint16_t shard);
+  void report_fallbacks();
   void trace_changes(uint16_t shard, const Shard& before);
   void trace_input(const std::string& description) const;
 

@@ -64,7 +64,6 @@ class SimRedisSession::Host final : redis::SessionHost {
   ClientError reject_unauthenticated(std::string_view) override { return {}; }
   std::optional<ClientError> authorize_admin(std::string_view) override { return std::nullopt; }
   void audit_reply(const std::string&, ClientReply*) override {}
-  void warn_about_unsafe_lock() override {}
   redis::ServerInfo server_info() const override { return {}; }
   void update_client_list(const redis::ClientInfo&) override {}
   std::vector<redis::ClientInfo> clients() const override { return {}; }

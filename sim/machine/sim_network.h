@@ -50,6 +50,8 @@ class SimNetwork : public Network {
   // Rebinds the references after the simulation has been copied (see BoundRef).
   void attach(SimNetworkHost& host) { host_.bind(host); }
 
+  uint64_t start_id() const { return start_id_; }
+
   void send(NodeNumber to, const pb::PeerMessage& message) override;
   void send_to(std::string_view address, const pb::PeerMessage& message) override;
   void set_peers(const PeerDirectory& peers) override {

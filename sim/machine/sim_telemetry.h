@@ -4,6 +4,7 @@
 
 #include <array>
 #include <string_view>
+#include <vector>
 
 #include "core/env/telemetry.h"
 #include "sim/machine/trace.h"
@@ -17,6 +18,7 @@ struct TelemetryStats {
   std::array<std::array<uint64_t, kTags>, kActorKindCount> sent{};
   uint64_t transitions = 0;
   uint64_t violations = 0;
+  std::vector<uint64_t> new_fallbacks;  // key hashes, until the node reports them
   std::array<uint64_t, 4> log_lines{};  // by level
 };
 
@@ -43,6 +45,7 @@ class SimTelemetry : public Telemetry {
     ++stats_->violations;
     trace_->note(now_us_, node_, constraint);
   }
+  void record_fallback(uint64_t key_hash) override { stats_->new_fallbacks.push_back(key_hash); }
   void log(LogLevel level, std::string_view text) override {
     ++stats_->log_lines[size_t(level)];
     trace_->note(now_us_, node_, text);

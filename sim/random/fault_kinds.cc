@@ -12,7 +12,7 @@ const char* to_string(FaultKind kind) {
       "bridge",       "ring",        "clog",           "wipe",
       "restore",      "join",        "leave",          "remove",
       "replace",      "upgrade",     "address_change", "address_change_all",
-      "clone"};
+      "clone",        "restart"};
   return kNames[int(kind)];
 }
 

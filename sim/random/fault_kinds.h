@@ -47,8 +47,9 @@ enum class FaultKind : uint8_t {
   kAddressChange,     // one or two machines restart at new or swapped addresses
   kAddressChangeAll,  // all machines change their addresses at once
   kClone,             // a second node is started on a clone of a machine's disk
+  kRestart,           // a machine shuts down as on SIGTERM, and starts again
 };
-inline constexpr int kFaultKinds = int(FaultKind::kClone) + 1;
+inline constexpr int kFaultKinds = int(FaultKind::kRestart) + 1;
 const char* to_string(FaultKind kind);
 // The key in a scenario's `faults` object that sets the rate of this kind.
 std::string fault_setting_name(FaultKind kind);
@@ -64,6 +65,12 @@ constexpr bool is_link_degradation(FaultKind kind) {
 // Faults that replace a disk or change the membership.
 constexpr bool is_membership_fault(FaultKind kind) {
   return kind >= FaultKind::kWipe && kind <= FaultKind::kReplace;
+}
+
+// Operations that an administrator performs on a healthy cluster, and that clients must not notice.
+constexpr bool is_planned_change(FaultKind kind) {
+  return kind == FaultKind::kJoin || kind == FaultKind::kLeave || kind == FaultKind::kUpgrade ||
+         kind == FaultKind::kRestart;
 }
 
 // Faults that start nodes at other addresses. They require a healthy, stable cluster.

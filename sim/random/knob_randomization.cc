@@ -46,6 +46,7 @@ const std::vector<KnobSpec>& knob_specs() {
       {"journal_segment_bytes", &Knobs::journal_segment_bytes, {1, 2000}},
       {"journal_segment_intervals", &Knobs::journal_segment_intervals, {0, 6}},
       {"max_journaled_bytes", &Knobs::max_journaled_bytes, {0, 20}},
+      {"home_wait_us", &Knobs::home_wait_us, {0, 1'000'000}},
       {"max_strips", &Knobs::max_strips, {1, 10}},
       {"max_body_bytes", &Knobs::max_body_bytes, {1, 2000}},
       {"max_body_dots", &Knobs::max_body_dots, {1, 7}},

@@ -125,6 +125,16 @@ absl::StatusOr<Scenario> parse_scenario(
   return scenario;
 }
 
+bool has_only_planned_changes(const Scenario& scenario) {
+  const FaultPlan& plan = scenario.faults;
+  for (int kind = 0; kind < kFaultKinds; ++kind) {
+    if (plan.every_ms[size_t(kind)] != 0 && !is_planned_change(FaultKind(kind))) return false;
+  }
+  return plan.targeted_crash_per_million == 0 && plan.max_random_knobs == 0 &&
+         plan.fault_points_per_million == 0 && scenario.permanent_faults_ms == 0 &&
+         scenario.open_loop.rate == 0 && scenario.timeline.empty();
+}
+
 const std::vector<std::string>& registered_scenarios() {
   static const std::vector<std::string> names = {"address-changes",
                                                  "bootstrap",
@@ -142,6 +152,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "partition-delay",
                                                  "partitions",
                                                  "permanent-faults",
+                                                 "planned-changes",
                                                  "redis",
                                                  "rolling-upgrade",
                                                  "stale-replicas",

@@ -94,6 +94,9 @@ struct Scenario {
                enable_canary, minimum)
 };
 
+// Whether nothing fails in the scenario: its nodes at most restart, upgrade, join and leave.
+bool has_only_planned_changes(const Scenario& scenario);
+
 // Parses and validates a scenario. Each override is a JSON pointer and the value to set there, such
 // as {"/duration_ms", "2000"}. Returns InvalidArgument for the first error.
 absl::StatusOr<Scenario> parse_scenario(

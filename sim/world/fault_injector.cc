@@ -146,6 +146,10 @@ void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool is_end, uint64
     return targeted ? void() : schedule_next(kind);
   }
   if (is_network_fault(kind)) return inject_network(kind, now_us);
+  if (is_planned_change(kind) && !host_->allows_planned_change(kind)) {
+    rates_.record_due(kind, now_us);
+    return host_->schedule_fault(kind, 0, kRetryUs, false);
+  }
   // In a cluster, bit rot requires the other machines to be healthy, like the loss of a disk.
   const bool needs_settled = kind == FaultKind::kBitRot && limits_.machines > 1;
   if (is_membership_fault(kind) || is_address_fault(kind) || needs_settled) {
@@ -237,7 +241,9 @@ void FaultInjector::upgrade_next(uint32_t machine) {
   const auto drawn = std::find(candidates.begin(), candidates.end(), machine);
   for (size_t i = 0; i < candidates.size(); ++i) {
     const uint32_t one = candidates[(size_t(drawn - candidates.begin()) + i) % candidates.size()];
-    if (!host_->machine(one).is_upgraded()) return host_->upgrade(one);
+    if (host_->machine(one).is_upgraded()) continue;
+    host_->machine(one).upgrade();
+    return host_->restart(one);
   }
 }
 
@@ -294,6 +300,8 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
       return host_->trace_fault(kind, "the next read fails" + where, 0);
     case FaultKind::kUpgrade:
       return upgrade_next(machine);
+    case FaultKind::kRestart:
+      return host_->restart(machine);
     case FaultKind::kBitRot: {
       machine_faults_[machine].corruption.is_active = true;
       const bool detected =

@@ -51,8 +51,10 @@ class FaultHost {
   virtual void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool is_end) = 0;
   virtual void crash(uint32_t machine, SimDiskImage::CrashKind kind, const char* reason) = 0;
   virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
-  // Restarts the machine with the current version.
-  virtual void upgrade(uint32_t machine) = 0;
+  // Shuts the node down as SIGTERM does, and starts it again.
+  virtual void restart(uint32_t machine) = 0;
+  // False while a careful operator would wait for an earlier change to complete.
+  virtual bool allows_planned_change(FaultKind kind) const = 0;
   // Starts a fault that affects a disk, the membership or addresses. Returns false if the fault
   // cannot be injected now.
   virtual bool change_membership(FaultKind kind) = 0;

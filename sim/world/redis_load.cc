@@ -18,6 +18,8 @@ constexpr size_t kStrictDatabase = 2;
 constexpr uint64_t kTallyUpdates = 24;
 constexpr uint32_t kRedisDisconnectPerMillion = 100'000;
 constexpr size_t kLargeSetMembers = 1100;  // more than one request can hold
+// A contended key has fewer entries. With a lower limit, its commands would take several steps.
+constexpr uint64_t kMinStepEntries = 100;
 
 // In a command, `#` stands for a random digit, `@` for the main key, `?` for a random key, and `&`
 // for a key that is only ever a set, possibly a large one. `*` stands for that many members.
@@ -106,11 +108,26 @@ std::string random_pipeline(const ChoiceStream& choices, bool is_checked) {
   return text;
 }
 
-// Replaces the placeholders. The names of the keys start with `prefix`.
+// Returns one command or transaction on the key `@`, with placeholders.
+std::string random_operation(const ChoiceStream& choices) {
+  std::string text;
+  const bool is_transaction = choices.below(Decision::kOperation, 8) == 0;
+  for (int left = is_transaction ? 2 : 1; left > 0;) {
+    const std::string_view command = pick_command(choices, kTimelessCommands);
+    if (command.find('@') == std::string_view::npos) continue;
+    text.append(text.empty() ? "" : ";").append(command);
+    --left;
+  }
+  return text.find(';') == std::string::npos ? text : "MULTI;" + text + ";EXEC";
+}
+
+// Replaces the placeholders. The names of the keys start with `prefix`, except for a given
+// `main_key`.
 std::vector<RedisCommand> fill_placeholders(const std::string& text, const std::string& prefix,
-                                            const ChoiceStream& choices) {
+                                            const ChoiceStream& choices,
+                                            std::string main_key = {}) {
   const auto random_key = [&] { return prefix + char('a' + choices.below(Decision::kKey, 3)); };
-  const std::string main_key = random_key();
+  if (main_key.empty()) main_key = random_key();
   std::string filled;
   for (const char c : text) {
     if (c == '#') {
@@ -132,7 +149,8 @@ std::vector<RedisCommand> fill_placeholders(const std::string& text, const std::
 RedisLoad::RedisLoad(const Scenario& scenario)
     : scenario_(scenario),
       first_connection_(scenario.workload.clients + scenario.open_loop.connections),
-      clients_(scenario.redis.clients) {}
+      clients_(scenario.redis.clients),
+      has_only_planned_changes_(has_only_planned_changes(scenario)) {}
 
 // The databases are eventual, session, consistent and eventual.
 BucketConfig RedisLoad::config_of(size_t database) const {
@@ -154,11 +172,11 @@ bool RedisLoad::is_idle() const {
 }
 
 void RedisLoad::step(FaultHost& host, Chooser& chooser, bool is_loading, Findings& findings) {
-  const std::vector<uint32_t> machines = host.machines_in_service();
-  for (const uint32_t machine : machines) {
+  for (const uint32_t machine : host.machines_in_service()) {
     max_transaction_members_ =
         std::min(max_transaction_members_, host.machine(machine).knobs().max_step_entries);
   }
+  if (max_transaction_members_ < kMinStepEntries) contended_keys_.retire_all(findings);
   // A drain that has just started. The next idle client updates its key through the same node,
   // because a transaction that is not atomic loses only such updates.
   const Connection* drain = nullptr;
@@ -170,39 +188,84 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, bool is_loading, Finding
       end_connection(client, true, findings);
     }
     const ChoiceStream choices = chooser.stream(StreamKind::kRedis, index);
-    const bool audits = !unaudited_tallies_.empty();
-    if (!audits && !drain &&
+    if (unaudited_tallies_.empty() && !drain &&
         !(is_loading &&
           choices.chance(Decision::kSendRedisRequest, scenario_.redis.activity_per_million)))
       continue;
-    SimNode& node = host.machine(drain ? drain->node
-                                       : machines[choices.below(Decision::kNode, machines.size())]);
-    if (!node.is_up() || !host.accepts_clients(node.number())) continue;
-    if (audits) {
-      const size_t tally = unaudited_tallies_.back();
-      unaudited_tallies_.pop_back();
-      client.connection = {Action::kAudit, tallies_[tally].database, tally,
-                           split_redis_commands(tallies_[tally].oracle.audit())};
-    } else {
-      client.connection =
-          drain ? plan_updates(choices, drain->tally) : plan_connection(choices, index);
-    }
-    // A database reads as empty on a node that has not learned of its creation yet.
-    const std::string name = redis::database_name(int(client.connection->database));
-    if (client.connection->action == Action::kPrivate &&
-        !node.configuration_for(first_connection_ + index)->bucket(name))
-      client.connection->commands.clear();
-    connect(node, index, choices);
+    begin_connection(host, choices, index, drain);
+    if (!client.connection) continue;
     if (client.connection->requests_in_flight == 0) end_connection(client, false, findings);
     const bool is_draining = client.connection && client.connection->action == Action::kDrain;
     drain = is_draining ? &*client.connection : nullptr;
   }
 }
 
-RedisLoad::Connection RedisLoad::plan_connection(const ChoiceStream& choices, uint32_t client) {
+// Does nothing if the chosen node accepts no clients.
+void RedisLoad::begin_connection(FaultHost& host, const ChoiceStream& choices, uint32_t client,
+                                 const Connection* drain) {
+  std::optional<Connection>& connection = clients_[client].connection;
+  if (const auto resumed = client == 0 ? contended_keys_.begin_snapshot(host) : std::nullopt) {
+    connection = {Action::kSnapshot, contended_keys_.database(resumed->key), 0,
+                  split_redis_commands(contended_keys_.history(resumed->key).snapshot()),
+                  resumed->key};
+    return connect(host.machine(resumed->machine), client, choices);
+  }
+  const std::vector<uint32_t> machines = host.machines_in_service();
+  SimNode& node =
+      host.machine(drain ? drain->node : machines[choices.below(Decision::kNode, machines.size())]);
+  if (!node.is_up() || !host.accepts_clients(node.number())) return;
+  const auto configuration = node.configuration_for(first_connection_ + client);
+  if (!unaudited_tallies_.empty()) {
+    const size_t tally = unaudited_tallies_.back();
+    unaudited_tallies_.pop_back();
+    connection = {Action::kAudit, tallies_[tally].database, tally,
+                  split_redis_commands(tallies_[tally].oracle.audit())};
+  } else {
+    connection = drain ? plan_updates(choices, drain->tally)
+                       : plan_connection(choices, client, *configuration);
+  }
+  // A node that has not learned of the database's creation yet does not use its quorums.
+  if (connection->action == Action::kPrivate &&
+      !configuration->bucket(redis::database_name(int(connection->database))))
+    connection->commands.clear();
+  connect(node, client, choices);
+}
+
+// Often sends the next command at once and through another node, before replication has caught up.
+void RedisLoad::continue_contention(FaultHost& host, Chooser& chooser, uint32_t client,
+                                    ContendedKeys::KeyId key) {
+  const ChoiceStream choices = chooser.stream(StreamKind::kRedis, client);
+  if (!contended_keys_.accepts_operation(key) ||
+      !choices.chance(Decision::kSendRedisRequest, 600'000))
+    return;
+  const std::vector<uint32_t> machines = host.machines_in_service();
+  SimNode& node = host.machine(machines[choices.below(Decision::kNode, machines.size())]);
+  if (!node.is_up() || !host.accepts_clients(node.number())) return;
+  clients_[client].connection = plan_contention(choices, key);
+  connect(node, client, choices);
+}
+
+RedisLoad::Connection RedisLoad::plan_contention(const ChoiceStream& choices,
+                                                 ContendedKeys::KeyId key) {
+  Connection connection{
+      Action::kContended, contended_keys_.database(key), 0,
+      fill_placeholders(random_operation(choices), "", choices, contended_keys_.history(key).key()),
+      key};
+  connection.operation = contended_keys_.begin(key, connection.commands);
+  return connection;
+}
+
+RedisLoad::Connection RedisLoad::plan_connection(const ChoiceStream& choices, uint32_t client,
+                                                 const Configuration& configuration) {
   const size_t database = choices.below(Decision::kBucket, kCheckedDatabases + 1);
   const bool is_checked = database < kCheckedDatabases;
   if (is_checked && !is_created_[database]) return {Action::kCreate, database};
+  const Bucket* bucket = configuration.bucket(redis::database_name(int(database)));
+  if (is_checked && bucket && max_transaction_members_ >= kMinStepEntries &&
+      choices.below(Decision::kKey, 4) == 0) {
+    return plan_contention(
+        choices, contended_keys_.pick(database, *bucket, configuration.ring_size, choices));
+  }
   const uint64_t kind = choices.below(Decision::kKey, 6);
   if (is_checked && kind >= (database == kStrictDatabase ? 4 : 2))
     return plan_tally(choices, database);
@@ -240,7 +303,8 @@ RedisLoad::Connection RedisLoad::plan_updates(const ChoiceStream& choices, size_
   return {Action::kTally, tallies_[tally].database, tally, split_redis_commands(text)};
 }
 
-void RedisLoad::begin_audit() {
+void RedisLoad::begin_audit(Findings& findings) {
+  contended_keys_.retire_all(findings);
   for (size_t tally = 0; tally < tallies_.size(); ++tally) unaudited_tallies_.push_back(tally);
 }
 
@@ -257,9 +321,12 @@ void RedisLoad::connect(SimNode& node, uint32_t client, const ChoiceStream& choi
   }
   std::string input;
   for (const RedisCommand& command : connection.commands) input += to_resp(command);
-  // The checks need the replies to audits and drains.
-  if (connection.action != Action::kAudit && connection.action != Action::kDrain &&
-      !input.empty() && choices.chance(Decision::kDisconnect, kRedisDisconnectPerMillion)) {
+  // The checks of the other actions need their replies.
+  const bool may_disconnect = connection.action == Action::kShared ||
+                              connection.action == Action::kPrivate ||
+                              connection.action == Action::kTally;
+  if (may_disconnect && !input.empty() &&
+      choices.chance(Decision::kDisconnect, kRedisDisconnectPerMillion)) {
     connection.replies_until_disconnect = choices.below(Decision::kDisconnectDelay, 4);
     const size_t received = std::min<size_t>(
         input.size(), choices.below(Decision::kRedisReceivedBytes, 4 * input.size()));
@@ -282,20 +349,45 @@ void RedisLoad::run_session(SimNode& node, uint32_t client, SimRedisSession::Eve
   }
 }
 
-void RedisLoad::record_reply(FaultHost& host, uint32_t connection_number, uint32_t tag,
-                             const ClientReply& reply, Findings& findings) {
+void RedisLoad::record_reply(FaultHost& host, Chooser& chooser, uint32_t connection_number,
+                             uint32_t tag, const ClientReply& reply, Findings& findings) {
   const uint32_t client = connection_number - first_connection_;
   Connection& connection = *clients_[client].connection;
   const bool has_failed = reply.kind == ClientReply::Kind::kError;
   connection.has_failed_request |= has_failed;
   --connection.requests_in_flight;
+  // A flush fails the commands that overlap it, and a node that has left serves nothing.
+  const Shard& shard = host.machine(connection.node).shards()[0];
+  if (has_only_planned_changes_ && connection.database < kCheckedDatabases &&
+      shard.configuration()->is_member(shard.node())) {
+    findings.record_check(Property::kRedisNoDisruption, true);
+    if (has_failed && reply.error.code == ErrorCode::kUnavailable) {
+      findings.record_violation(
+          Property::kRedisNoDisruption,
+          absl::StrCat("a request through n", connection.node, " failed: ", reply.error.message));
+    }
+  }
   if (connection.replies_until_disconnect > 0) --*connection.replies_until_disconnect;
   if (connection.action == Action::kCreate) {
     is_created_[connection.database] |= !has_failed || reply.error.code == ErrorCode::kBucketExists;
   } else {
     run_session(host.machine(connection.node), client, {nullptr, false, tag, reply});
   }
-  if (connection.requests_in_flight == 0) end_connection(clients_[client], false, findings);
+  if (connection.requests_in_flight != 0) return;
+  const bool is_contended =
+      connection.action == Action::kContended || connection.action == Action::kSnapshot;
+  const ContendedKeys::KeyId key = connection.contended_key;
+  end_connection(clients_[client], false, findings);
+  if (is_contended) continue_contention(host, chooser, client, key);
+}
+
+void RedisLoad::record_fallback(FaultHost& host, uint32_t machine, uint64_t key_hash,
+                                uint64_t now_us, Findings& findings) {
+  if (has_only_planned_changes_) {
+    findings.record_violation(Property::kRedisNoDisruption,
+                              absl::StrCat("n", machine, " executed a command as a fallback"));
+  }
+  contended_keys_.record_fallback(key_hash, host, now_us, findings);
 }
 
 void RedisLoad::end_connection(Client& client, bool has_crashed, Findings& findings) {
@@ -315,7 +407,13 @@ void RedisLoad::end_connection(Client& client, bool has_crashed, Findings& findi
                                              " got the reply \"", absl::CEscape(encoded), "\""));
     }
   }
-  if (connection.action == Action::kTally || connection.action == Action::kDrain) {
+  const std::optional<RedisValue> last_reply =
+      exchange.replies.empty() ? std::nullopt : std::optional(exchange.replies.back());
+  if (connection.action == Action::kContended) {
+    contended_keys_.end(connection.contended_key, connection.operation, last_reply, findings);
+  } else if (connection.action == Action::kSnapshot) {
+    contended_keys_.end_snapshot(connection.contended_key, last_reply);
+  } else if (connection.action == Action::kTally || connection.action == Action::kDrain) {
     tallies_[connection.tally].oracle.record(exchange, connection.may_be_lost);
   } else if (connection.action == Action::kAudit) {
     if (!tallies_[connection.tally].oracle.check(exchange, findings))
@@ -329,7 +427,8 @@ void RedisLoad::end_connection(Client& client, bool has_crashed, Findings& findi
   client.connection.reset();
 }
 
-void RedisLoad::record_disk_loss() {
+void RedisLoad::record_disk_loss(Findings& findings) {
+  contended_keys_.retire_all(findings);
   for (Tally& tally : tallies_) {
     if (config_of(tally.database).write_quorum == 1) tally.oracle.record_disk_loss();
   }

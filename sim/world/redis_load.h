@@ -1,6 +1,7 @@
 // Simulates Redis clients. An idle client connects to a random node and sends a pipeline of RESP
 // commands to the real session code. It may disconnect at any byte of its input, or at any point of
-// the execution. There is one database per consistency level, with three kinds of keys:
+// the execution. There is one database per consistency level, with four kinds of keys:
+// - *Contended* keys, whose commands must be linearizable (contended_keys.h).
 // - *Private* and *tally* keys, whose replies are checked (sim/checkers/redis_oracle.h).
 // - *Shared* keys, which receive commands of all types from all clients, with short TTLs. Their
 //   replies must only be well-formed; the conflicts exercise the convergence and storage checks.
@@ -18,6 +19,7 @@
 #include "sim/checkers/redis_oracle.h"
 #include "sim/machine/redis_session.h"
 #include "sim/scenario/scenario.h"
+#include "sim/world/contended_keys.h"
 #include "sim/world/fault_injector.h"
 
 namespace vordb::sim {
@@ -33,18 +35,30 @@ class RedisLoad {
   // Ends the connections whose node has crashed. If `is_loading`, idle clients may connect.
   void step(FaultHost& host, Chooser& chooser, bool is_loading, Findings& findings);
   // Passes the coordinator's reply to the session that sent the request with `tag`.
-  void record_reply(FaultHost& host, uint32_t connection, uint32_t tag, const ClientReply& reply,
-                    Findings& findings);
+  void record_reply(FaultHost& host, Chooser& chooser, uint32_t connection, uint32_t tag,
+                    const ClientReply& reply, Findings& findings);
+  // Records that a node has counted a fallback. `key_hash` is 0 for a listing.
+  void record_fallback(FaultHost& host, uint32_t machine, uint64_t key_hash, uint64_t now_us,
+                       Findings& findings);
   // Records that a disk was lost, so that writes acknowledged with W = 1 may be lost too.
-  void record_disk_loss();
+  void record_disk_loss(Findings& findings);
   // Starts to read the tally keys. Called once the cluster has converged.
-  void begin_audit();
+  void begin_audit(Findings& findings);
   bool is_idle() const;
 
  private:
-  // A connection creates a database, uses one of the three kinds of keys, reads and deletes a tally
-  // key in a transaction, or makes the final read of a tally key.
-  enum class Action : uint8_t { kCreate, kShared, kPrivate, kTally, kDrain, kAudit };
+  // A connection creates a database, uses one of the four kinds of keys, reads a whole contended
+  // key, reads and deletes a tally key in a transaction, or makes the final read of a tally key.
+  enum class Action : uint8_t {
+    kCreate,
+    kShared,
+    kPrivate,
+    kTally,
+    kContended,
+    kSnapshot,
+    kDrain,
+    kAudit
+  };
   static constexpr size_t kCheckedDatabases = 3;
 
   struct Tally {
@@ -56,6 +70,8 @@ class RedisLoad {
     size_t database = 0;
     size_t tally = 0;  // index into `tallies_`
     std::vector<RedisCommand> commands = {};
+    ContendedKeys::KeyId contended_key = 0;
+    uint64_t operation = 0;  // its ID in the history of `contended_key`
     uint32_t node = 0;
     uint32_t start_id = 0;  // identifies the node's process, to detect a restart
     std::optional<SimRedisSession> session = {};
@@ -72,7 +88,13 @@ class RedisLoad {
   };
 
   BucketConfig config_of(size_t database) const;
-  Connection plan_connection(const ChoiceStream& choices, uint32_t client);
+  void begin_connection(FaultHost& host, const ChoiceStream& choices, uint32_t client,
+                        const Connection* drain);
+  void continue_contention(FaultHost& host, Chooser& chooser, uint32_t client,
+                           ContendedKeys::KeyId key);
+  Connection plan_connection(const ChoiceStream& choices, uint32_t client,
+                             const Configuration& configuration);
+  Connection plan_contention(const ChoiceStream& choices, ContendedKeys::KeyId key);
   Connection plan_tally(const ChoiceStream& choices, size_t database);
   Connection plan_updates(const ChoiceStream& choices, size_t tally);
   void connect(SimNode& node, uint32_t client, const ChoiceStream& choices);
@@ -84,6 +106,8 @@ class RedisLoad {
   std::vector<Client> clients_;
   std::array<bool, kCheckedDatabases> is_created_{};  // by database
   uint64_t max_transaction_members_ = UINT64_MAX;     // the lowest limit of any node so far
+  bool has_only_planned_changes_;
+  ContendedKeys contended_keys_;
   std::vector<Tally> tallies_;
   // The tally that currently receives updates, by database and kind.
   std::array<std::optional<size_t>, kCheckedDatabases * RedisTally::kKinds> open_tallies_;

@@ -32,6 +32,10 @@ constexpr uint32_t kCanaryPerMillion = 10'000;
 // The maximum clock offset, reached by a single node. Idempotency keys last for ten minutes of its
 // time.
 constexpr int64_t kMaxClockOffsetMs = 4 * 60'000;
+constexpr uint64_t kStopRequest = UINT64_MAX;  // the request ID of ClusterChange::Kind::kStop
+constexpr uint64_t kExitPollUs = 1'000;
+constexpr uint64_t kMaxDrainUs = 5'000'000;
+constexpr uint64_t kReconnectUs = 50'000;
 constexpr int64_t kClockMarginMs = 5'000;
 
 NodeOptions options_of(const Scenario& scenario, uint32_t machine, bool buffered) {
@@ -248,6 +252,8 @@ void World::handle(const Event& event) {
       redis_load_.step(*this, chooser_, phase_ == Phase::kLoad || phase_ == Phase::kPermanentFaults,
                        findings_);
       return schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
+    case EventKind::kExit:
+      return poll_exit(event);
     case EventKind::kScriptedStep:
       return scripted_steps_.run_step(*this, uint32_t(event.payload));
     case EventKind::kOperator: {
@@ -306,9 +312,19 @@ void World::send_to_peer(uint32_t from, const std::string& address, PeerBytes me
     ++machine;
   if (machine == machines_.size()) {
     ++links_->stats().unreachable_drops;
-    return;
+    return update_connection(from, address, std::nullopt);
   }
   const LinkMatrix::SendResult sent = links_->send(from, machine, message.bytes.size());
+  // A cut link gives no notice. After a reset, the connection is closed for a moment.
+  if (links_->is_connected(from, machine) && sent.copies > 0) {
+    const SimNode& target = *machines_[machine].node;
+    PeerConnection& known = machines_[from].connections[address];
+    if (std::exchange(known.number, sent.connection) != sent.connection && known.start_id)
+      known.closed_until_us = now_us_ + kReconnectUs;
+    const bool is_open = target.is_up() && now_us_ >= known.closed_until_us;
+    update_connection(from, address,
+                      is_open ? std::optional(target.peer_start_id()) : std::nullopt);
+  }
   if (sent.copies == 0 && trace_.has_observers())
     trace_.report_delivery(now_us_, {from, machine, sent.result, message.bytes});
   const auto enqueue = [&](uint32_t copy, PeerBytes&& payload) {
@@ -326,6 +342,14 @@ void World::send_to_peer(uint32_t from, const std::string& address, PeerBytes me
   };
   for (uint32_t copy = 0; copy + 1 < sent.copies; ++copy) enqueue(copy, PeerBytes(message));
   if (sent.copies > 0) enqueue(sent.copies - 1, std::move(message));
+}
+
+void World::update_connection(uint32_t from, const std::string& address,
+                              std::optional<uint64_t> start_id) {
+  PeerConnection& known = machines_[from].connections[address];
+  if (std::exchange(known.is_reported, true) && known.start_id == start_id) return;
+  known.start_id = start_id;
+  machines_[from].node->report_link({address, start_id.has_value(), start_id.value_or(0)});
 }
 
 std::optional<PeerBytes> World::take_peer_message(const Event& event) {
@@ -347,6 +371,12 @@ std::optional<PeerBytes> World::take_peer_message(const Event& event) {
 }
 
 void World::on_operator_response(uint32_t node, ClusterChangeReply&& reply) {
+  if (reply.request == kStopRequest) {
+    trace_operator(absl::StrCat("handover of ", machine_name(node), ": ",
+                                reply.error ? reply.error->message : "ok"));
+    machines_[node].drain_deadline_us = now_us_ + kMaxDrainUs;
+    return schedule_exit(node);
+  }
   if (reply.request >= kFirstUserRequest) return on_user_change_response(node, reply);
   Event event;
   event.kind = EventKind::kOperator;
@@ -363,7 +393,7 @@ void World::on_operator_response(uint32_t node, ClusterChangeReply&& reply) {
 // ---- Clients
 
 bool World::send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) {
-  if (!sim_operator_->accepts_clients(node)) return false;
+  if (!accepts_clients(node)) return false;
   return machines_[node].node->submit_request(client, user, std::move(bytes));
 }
 
@@ -590,6 +620,15 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   trace_.note(now_us_, {EventSource::Kind::kNode, index, kNodeStop}, reason);
   record_clock_lead(machine.node->time().highest_lead_ms());
   machine.node->crash(kind);
+  machine.is_stopping = false;
+  machine.drain_deadline_us = 0;
+  machine.connections.clear();
+  // The kernel closes the connections of a process, unless the whole machine fails.
+  for (uint32_t peer = 0; peer < machines_.size(); ++peer) {
+    if (kind == SimDiskImage::CrashKind::kKill && machines_[peer].node->is_up() &&
+        links_->is_connected(index, peer))
+      update_connection(peer, machine.node->options().address, std::nullopt);
+  }
   machine.last_crash_us = last_unhealthy_us_ = now_us_;
   disk_oracle_.inspect(index, machine.node->disk());
   oracles_->on_crash(index, step());
@@ -613,9 +652,47 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   schedule_boot(index, 1'000 + choices.below(Decision::kRestartWait, max_wait_us));
 }
 
-void World::upgrade(uint32_t machine) {
-  machines_[machine].node->upgrade();
-  crash(machine, SimDiskImage::CrashKind::kKill, "restart for an upgrade");
+void World::restart(uint32_t machine) {
+  if (!machines_[machine].node->is_up() || std::exchange(machines_[machine].is_stopping, true))
+    return;
+  trace_operator(machine_name(machine) + " is stopped for a restart");
+  machines_[machine].node->change_cluster({ClusterChange::Kind::kStop, kStopRequest, ""});
+}
+
+void World::schedule_exit(uint32_t machine) {
+  Event event;
+  event.kind = EventKind::kExit;
+  event.actor = machine;
+  event.start_id = machines_[machine].node->start_id();
+  event.time_us = now_us_ + kExitPollUs;
+  queue_.push(event);
+}
+
+void World::poll_exit(const Event& event) {
+  const Machine& machine = machines_[event.actor];
+  if (event.start_id != machine.node->start_id()) return;
+  if (!machine.node->is_idle() && now_us_ < machine.drain_deadline_us)
+    return schedule_exit(event.actor);
+  crash(event.actor, SimDiskImage::CrashKind::kKill, "shutdown for a restart");
+}
+
+// With failures, changes may overlap in any way. Without them, a restart waits until all nodes are
+// ready, as a rolling restart does, and does not overlap with a join or a leave.
+bool World::allows_planned_change(FaultKind kind) const {
+  if (!has_only_planned_changes(scenario_)) return true;
+  for (const uint32_t index : sim_operator_->machines_in_service()) {
+    const Machine& machine = machines_[index];
+    if (!machine.node->is_up() || machine.is_stopping) return false;
+    for (const Shard& shard : machine.node->shards()) {
+      if (!shard.is_ready() || shard.stats(0).catching_up_vnodes != 0) return false;
+    }
+  }
+  return is_membership_fault(kind) || why_not_quiescent().empty();
+}
+
+void World::on_fallback(uint32_t node, uint64_t key_hash) {
+  trace_.comment(now_us_, EventSource::node(node), "executes a Redis command as a fallback");
+  redis_load_.record_fallback(*this, node, key_hash, now_us_, findings_);
 }
 
 void World::change_disk(uint32_t machine, const SimRecordStore* backup, bool loses_replica) {
@@ -626,6 +703,9 @@ void World::change_disk(uint32_t machine, const SimRecordStore* backup, bool los
   } else {
     node.disk().wipe();
   }
+  // A machine that has left is a spare, and the cluster may come to require the new version.
+  if (!backup && !loses_replica && scenario_.faults.every_ms[size_t(FaultKind::kUpgrade)] > 0)
+    node.upgrade();
   disk_oracle_.reset_node(machine);
   faults_->set_disk_corrupt(machine, false, now_us_);
   disk_changed_us_ = now_us_;
@@ -640,7 +720,7 @@ void World::set_disk_corrupt(uint32_t machine, bool corrupt) {
 
 void World::record_disk_loss() {
   oracles_->on_disks_lost(step(), 1);
-  redis_load_.record_disk_loss();
+  redis_load_.record_disk_loss(findings_);
 }
 
 // The phases of a run, the conditions for advancing between them, and the periodic checks.
@@ -754,7 +834,7 @@ void World::enter_phase(Phase phase) {
     for (const SimNode* node : serving_nodes()) nodes.push_back(node->number());
     calls = workload_.audit_calls(nodes);
     open_loop_.audit(*this, findings_);
-    redis_load_.begin_audit();
+    redis_load_.begin_audit(findings_);
   }
   for (SimClient& client : clients_) client.set_mode(mode);
   if (mode == SimClient::Mode::kScript) assign_scripts(std::move(calls));
@@ -796,6 +876,9 @@ std::string World::why_not_converged_now() {
 // Why the clients or the cluster are not idle yet; empty if they are.
 std::string World::why_not_done() const {
   if (!are_clients_done()) return "clients are waiting for responses";
+  for (const Machine& machine : machines_) {
+    if (machine.is_stopping) return "a node is shutting down";
+  }
   if (is_single_node()) return machines_[0].node->is_up() ? "" : "the node is down";
   if (std::string reason = why_not_quiescent(); !reason.empty()) return reason;
   for (const SimNode* node : serving_nodes()) {

@@ -128,8 +128,9 @@ class World : public ClientHost,
   void send_to_client(uint32_t node, uint32_t client, std::string bytes) override;
   void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) override;
   void on_redis_reply(uint32_t client, uint32_t tag, const ClientReply& reply) override {
-    redis_load_.record_reply(*this, client, tag, reply, findings_);
+    redis_load_.record_reply(*this, chooser_, client, tag, reply, findings_);
   }
+  void on_fallback(uint32_t node, uint64_t key_hash) override;
   void on_operator_response(uint32_t node, ClusterChangeReply&& reply) override;
   void on_crash_point(uint32_t node, CrashPoint point) override {
     faults_->on_crash_point(node, point);
@@ -149,13 +150,14 @@ class World : public ClientHost,
     return sim_operator_->machines_in_service();
   }
   bool accepts_clients(uint32_t machine) const override {
-    return sim_operator_->accepts_clients(machine);
+    return sim_operator_->accepts_clients(machine) && machines_[machine].drain_deadline_us == 0;
   }
   SimNode& machine(uint32_t index) override { return *machines_[index].node; }
   LinkMatrix& links() override { return *links_; }
   void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool is_end) override;
   void crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reason) override;
-  void upgrade(uint32_t machine) override;
+  void restart(uint32_t machine) override;
+  bool allows_planned_change(FaultKind kind) const override;
   bool change_membership(FaultKind kind) override { return sim_operator_->begin(kind); }
   void trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us) override;
   bool is_settled() const override { return why_membership_unsettled().empty(); }
@@ -177,6 +179,12 @@ class World : public ClientHost,
 
   void attach();
   void handle(const Event& event);
+  void schedule_exit(uint32_t machine);
+  void poll_exit(const Event& event);
+  // Tells `from` about its connection to `address` if that has changed. `start_id` identifies the
+  // process at the other end, and is nullopt if the connection is closed.
+  void update_connection(uint32_t from, const std::string& address,
+                         std::optional<uint64_t> start_id);
   void boot(uint32_t index);
   void record_clock_lead(int64_t lead_ms);
   void run_periodic_checks();

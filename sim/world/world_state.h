@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -45,12 +47,22 @@ struct WorldState {
     kDone
   };
 
+  // The state of a process' connection to a peer address, as last reported to the process.
+  struct PeerConnection {
+    bool is_reported = false;
+    std::optional<uint64_t> start_id;  // of the process at the other end; nullopt: closed
+    uint32_t number = 0;               // LinkMatrix::SendResult::connection
+    uint64_t closed_until_us = 0;      // after a reset
+  };
   struct Machine {
     Box<SimNode> node;
     uint64_t last_boot_us = 0;
     uint64_t last_crash_us = 0;
     uint32_t failed_boots = 0;                             // consecutive failures to start
     std::pair<uint64_t, uint64_t> inspected_digest{0, 0};  // the disk digest at the last inspection
+    std::map<std::string, PeerConnection> connections;
+    bool is_stopping = false;        // a planned shutdown has begun
+    uint64_t drain_deadline_us = 0;  // set once its handover has ended
   };
   struct InFlightMessage {
     uint32_t sender = 0;

@@ -27,4 +27,15 @@ bool has_acceptor_majority(const Configuration& configuration,
   return is_majority(size_t(present), voters.size());
 }
 
+bool has_available_majority(const Configuration& configuration, const PeerHealth& health) {
+  std::vector<NodeNumber> available = acceptors(configuration);
+  std::erase_if(available, [&](NodeNumber node) { return !health.is_available(node); });
+  return has_acceptor_majority(configuration, available);
+}
+
+bool has_single_acceptor(const Configuration& configuration) {
+  const std::vector<NodeNumber> voters = acceptors(configuration);
+  return voters.size() == 1 && configuration.has_other_members(voters[0]);
+}
+
 }  // namespace vordb::cluster

@@ -22,6 +22,11 @@ namespace {
 // Keeps deadlines from overflowing.
 constexpr uint64_t kMaxTtlSeconds = 100ull * 365 * 24 * 3600;
 
+void reserve_database(Configuration& next, BucketId id, std::string name) {
+  const uint8_t n = next.bucket(kDefaultLww)->config.replication_n;
+  next.unopened_databases[id] = {id, {std::move(name), BucketType::kRedis, 0, n, 1, 1}};
+}
+
 }  // namespace
 
 Configuration successor(const Configuration& current) {
@@ -99,7 +104,22 @@ const char* to_string(MemberStatus status) {
 
 const Bucket* Configuration::bucket(BucketId id) const {
   const auto at = buckets.find(id);
-  return at == buckets.end() ? nullptr : &at->second;
+  if (at != buckets.end()) return &at->second;
+  const auto unopened = unopened_databases.find(id);
+  return unopened == unopened_databases.end() ? nullptr : &unopened->second;
+}
+
+const Bucket* Configuration::unopened_database(std::string_view name) const {
+  for (const auto& [id, database] : unopened_databases) {
+    if (database.config.name == name) return &database;
+  }
+  return nullptr;
+}
+
+bool Configuration::has_database(uint8_t n) const {
+  return std::any_of(buckets.begin(), buckets.end(), [n](const auto& row) {
+    return row.second.is_redis() && (n == 0 || row.second.config.replication_n == n);
+  });
 }
 
 const Bucket* Configuration::bucket(std::string_view name) const {
@@ -132,6 +152,11 @@ bool Configuration::is_member(NodeNumber node) const {
   return found && found->status != MemberStatus::kRemoved;
 }
 
+bool Configuration::is_stopping(NodeNumber node) const {
+  const Member* found = member(node);
+  return found && found->is_stopping && found->status != MemberStatus::kRemoved;
+}
+
 bool Configuration::has_other_members(NodeNumber node) const {
   return std::any_of(members.begin(), members.end(), [&](const Member& member) {
     return member.node != node && member.status != MemberStatus::kRemoved;
@@ -161,6 +186,12 @@ NodeNumber Configuration::idempotency_owner(PlacementId placement) const {
   return 0;
 }
 
+Home Configuration::home(PlacementId placement) const {
+  if (placement.partition >= partitions.size()) return {};
+  if (const Home* recorded = partition(placement).recorded_home(placement.n)) return *recorded;
+  return {placement.n, idempotency_owner(placement), partition(placement).idempotency_owner_since};
+}
+
 bool Configuration::has_applied(uint64_t operation) const {
   return std::find(recent_operations.begin(), recent_operations.end(), operation) !=
          recent_operations.end();
@@ -173,6 +204,8 @@ uint64_t Configuration::cluster_hash() const {
 void Configuration::add_bucket(Bucket bucket) {
   uint64_t& since = replication_since[bucket.config.replication_n - 1];
   if (since == 0) since = epoch;
+  if (const Bucket* unopened = unopened_database(bucket.config.name))
+    unopened_databases.erase(BucketId(unopened->id));
   bucket_names[bucket.config.name] = bucket.id;
   buckets[bucket.id] = std::move(bucket);
 }
@@ -196,6 +229,8 @@ Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
     config.name = row.default_bucket;
     initial.add_bucket(Bucket{default_bucket(row.type), std::move(config)});
   }
+  for (int number = 0; number < redis::kDatabaseCount; ++number)
+    reserve_database(initial, kFirstDatabaseId + BucketId(number), redis::database_name(number));
   const cluster::OwnerLists owners =
       cluster::assign_owners(cluster::OwnerLists(ring_size), cluster::ring_members(initial),
                              cluster::replication_in_use(initial));
@@ -234,8 +269,11 @@ absl::Status check_bucket_config(const BucketConfig& config) {
 }
 
 static Configuration with_bucket(const Configuration& current, Configuration next,
-                                 BucketConfig config) {
-  next.add_bucket(Bucket{next.epoch, std::move(config)});
+                                 BucketConfig config, bool keeps_data) {
+  const Bucket* unopened = current.unopened_database(config.name);
+  const bool keeps_id = keeps_data && unopened && config.type == BucketType::kRedis &&
+                        config.replication_n == unopened->config.replication_n;
+  next.add_bucket(Bucket{keeps_id ? unopened->id : next.epoch, std::move(config)});
   const size_t before = cluster::replication_in_use(current);
   if (cluster::replication_in_use(next) > before) cluster::extend_owner_lists(next, before);
   return next;
@@ -246,7 +284,7 @@ absl::StatusOr<Configuration> create_bucket(const Configuration& current, Bucket
   if (current.bucket(std::string_view(config.name))) {
     return absl::AlreadyExistsError("a bucket with this name already exists");
   }
-  return with_bucket(current, successor(current), std::move(config));
+  return with_bucket(current, successor(current), std::move(config), /*keeps_data=*/true);
 }
 
 absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name) {
@@ -258,6 +296,9 @@ absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::s
   Configuration next = successor(current);
   next.bucket_names.erase(std::string(name));
   next.buckets.erase(bucket->id);
+  if (const int number = redis::database_number(name);
+      number >= 0 && number < redis::kDatabaseCount)
+    reserve_database(next, next.epoch, std::string(name));
   return next;
 }
 
@@ -267,11 +308,12 @@ absl::StatusOr<Configuration> flush_bucket(const Configuration& current,
   const bool has_settings = config.replication_n != 0;
   if (config.type != BucketType::kRedis || (bucket && !bucket->is_redis()))
     return absl::InvalidArgumentError("the bucket is not of type redis");
-  if (!bucket && has_settings) return create_bucket(current, config);
-  if (!bucket) return absl::AlreadyExistsError("the database is already empty");
+  if (!bucket && !has_settings) return absl::AlreadyExistsError("the database is already empty");
+  if (absl::Status valid = check_bucket_config(config); !bucket && !valid.ok()) return valid;
   Configuration next = successor(current);
-  next.buckets.erase(bucket->id);
-  return with_bucket(current, std::move(next), has_settings ? config : bucket->config);
+  if (bucket) next.buckets.erase(bucket->id);
+  return with_bucket(current, std::move(next), has_settings ? config : bucket->config,
+                     /*keeps_data=*/false);
 }
 
 uint64_t checksum(const Configuration& configuration) {
@@ -362,6 +404,13 @@ bool is_valid_partition(const Configuration& configuration, const Partition& par
   if (partition.owners.empty() || !is_valid_owner_list(configuration, partition.owners))
     return false;
   if (!is_valid_owner_list(configuration, partition.next_owners)) return false;
+  uint8_t previous_n = 0;
+  for (const Home& home : partition.homes) {
+    if (home.n <= std::exchange(previous_n, home.n) || home.n > kMaxReplication ||
+        home.epoch > partition.partition_version)
+      return false;
+    if (home.node != 0 && !contains(first_n(partition.owners, home.n), home.node)) return false;
+  }
   const std::vector<NodeNumber>& draining = partition.draining_owners;
   for (const NodeNumber node : draining) {
     if (!configuration.is_member(node)) return false;
@@ -424,6 +473,14 @@ absl::Status check_configuration(const Configuration& configuration) {
   if (configuration.bucket_names.size() != configuration.buckets.size()) {
     return absl::DataLossError("invalid configuration: duplicate bucket name");
   }
+  for (const auto& [id, database] : configuration.unopened_databases) {
+    if (!database.is_redis() || configuration.buckets.contains(id) ||
+        configuration.bucket(std::string_view(database.config.name)) ||
+        configuration.replication_since[database.config.replication_n - 1] == 0)
+      return absl::DataLossError("invalid configuration: malformed unopened database");
+  }
+  if (!configuration.buckets.contains(kDefaultLww))
+    return absl::DataLossError("invalid configuration: a default bucket is missing");
   for (const auto& [id, bucket] : configuration.buckets) {
     if (configuration.replication_since[bucket.config.replication_n - 1] == 0) {
       return absl::DataLossError(
@@ -447,6 +504,17 @@ void to_pb(const User& from, pb::UserRecord* to) {
   }
 }
 
+static void to_pb(const Bucket& from, pb::BucketRecord* to) {
+  to->set_id(from.id);
+  pb::BucketConfig* config = to->mutable_config();
+  config->set_name(from.config.name);
+  config->set_type(to_string(from.config.type));
+  config->set_ttl_seconds(int64_t(from.config.ttl_seconds));
+  config->set_replication_n(from.config.replication_n);
+  config->set_write_quorum(from.config.write_quorum);
+  config->set_read_quorum(from.config.read_quorum);
+}
+
 void to_pb(const Configuration& from, pb::Configuration* to) {
   to->set_epoch(from.epoch);
   to->set_cluster_id(from.cluster_id);
@@ -462,10 +530,12 @@ void to_pb(const Configuration& from, pb::Configuration* to) {
     out->set_admitted(m.admission_epoch);
     out->set_nonce(m.nonce);
     out->set_disk_id(m.disk_id);
+    out->set_stopping(m.is_stopping);
     out->mutable_features()->Assign(m.features.begin(), m.features.end());
   }
   to->set_last_node(from.last_node);
   to->set_removed_epoch(from.removed_epoch);
+  to->set_lost_members(from.lost_members);
   for (const Partition& p : from.partitions) {
     pb::PartitionRecord* out = to->add_partitions();
     out->set_partition_version(p.partition_version);
@@ -474,20 +544,18 @@ void to_pb(const Configuration& from, pb::Configuration* to) {
     out->mutable_next()->Assign(p.next_owners.begin(), p.next_owners.end());
     out->mutable_draining()->Assign(p.draining_owners.begin(), p.draining_owners.end());
     out->set_idempotency_owner_since(p.idempotency_owner_since);
+    for (const Home& home : p.homes) {
+      pb::HomeRecord* record = out->add_homes();
+      record->set_replication_n(home.n);
+      record->set_node(home.node);
+      record->set_epoch(home.epoch);
+    }
   }
   to->mutable_replication_since()->Assign(from.replication_since.begin(),
                                           from.replication_since.end());
-  for (const auto& [id, bucket] : from.buckets) {
-    pb::BucketRecord* out = to->add_buckets();
-    out->set_id(id);
-    pb::BucketConfig* config = out->mutable_config();
-    config->set_name(bucket.config.name);
-    config->set_type(to_string(bucket.config.type));
-    config->set_ttl_seconds(int64_t(bucket.config.ttl_seconds));
-    config->set_replication_n(bucket.config.replication_n);
-    config->set_write_quorum(bucket.config.write_quorum);
-    config->set_read_quorum(bucket.config.read_quorum);
-  }
+  for (const auto& [id, bucket] : from.buckets) to_pb(bucket, to->add_buckets());
+  for (const auto& [id, bucket] : from.unopened_databases)
+    to_pb(bucket, to->add_unopened_databases());
   to->mutable_recent_operations()->Assign(from.recent_operations.begin(),
                                           from.recent_operations.end());
   to->mutable_enabled_features()->Assign(from.enabled_features.begin(),
@@ -526,10 +594,11 @@ User user_from_pb(const pb::UserRecord& from) {
 void members_from_pb(const pb::Configuration& from, Configuration* to) {
   to->last_node = from.last_node();
   to->removed_epoch = from.removed_epoch();
+  to->lost_members = from.lost_members();
   for (const pb::MemberRecord& m : from.members()) {
     to->members.push_back(Member{m.node(), m.node_id(), m.address(), m.zone(),
                                  MemberStatus(m.status()), m.admitted(), m.nonce(), m.disk_id(),
-                                 Features(m.features().begin(), m.features().end())});
+                                 Features(m.features().begin(), m.features().end()), m.stopping()});
   }
   to->enabled_features.assign(from.enabled_features().begin(), from.enabled_features().end());
 }
@@ -544,6 +613,8 @@ void partitions_from_pb(const pb::Configuration& from, Configuration* to) {
     partition.next_owners.assign(p.next().begin(), p.next().end());
     partition.draining_owners.assign(p.draining().begin(), p.draining().end());
     partition.idempotency_owner_since = p.idempotency_owner_since();
+    for (const pb::HomeRecord& home : p.homes())
+      partition.homes.push_back({uint8_t(home.replication_n()), home.node(), home.epoch()});
     to->partitions.push_back(std::move(partition));
   }
 }
@@ -567,6 +638,11 @@ absl::StatusOr<Configuration> from_pb(const pb::Configuration& from) {
     absl::StatusOr<Bucket> bucket = bucket_from_pb(b);
     if (!bucket.ok()) return bucket.status();
     to.add_bucket(*std::move(bucket));
+  }
+  for (const pb::BucketRecord& b : from.unopened_databases()) {
+    absl::StatusOr<Bucket> database = bucket_from_pb(b);
+    if (!database.ok()) return database.status();
+    to.unopened_databases[b.id()] = *std::move(database);
   }
   for (const pb::UserRecord& user : from.users()) to.users.push_back(user_from_pb(user));
   to.recent_operations.assign(from.recent_operations().begin(), from.recent_operations().end());

@@ -1,7 +1,8 @@
 // The cluster configuration: members, partition owners, buckets and users. Configurations are
 // immutable and form a log, numbered by epoch. Configuration e+1 is the result of one operation on
 // configuration e. A node persists a configuration before it uses it (C1, C6).
-// Rules such as C1 are in docs/internals/membership.md, and those such as D17 in replication.md.
+// Rules such as C1 are in docs/internals/membership.md, those such as D17 in replication.md, and
+// those such as H1 in homes.md.
 #pragma once
 
 #include <array>
@@ -16,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "core/api/client_api.h"
 #include "core/api/features.h"
+#include "core/api/home.h"
 #include "core/api/users.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
@@ -57,16 +59,18 @@ struct Member {
   uint64_t nonce = 0;            // the random ID that it sent in its join request
   std::string disk_id;           // set only for the members that created the cluster
   Features features;             // the features that its binary last reported
+  bool is_stopping = false;      // it is shutting down, or has not recovered from that yet (H5)
   bool operator==(const Member&) const = default;
   VORDB_FIELDS(Member, node, node_id, address, zone, status, admission_epoch, nonce, disk_id,
-               features)
+               features, is_stopping)
 };
 
 // The owners (replicas) of one partition. A bucket with n replicas is stored on the first n of
 // `owners`. The partition combined with one value of n is called a placement. While the partition
 // moves to other nodes, the first n of `next_owners` are the pending (future) owners.
 struct Partition {
-  // The epoch of the last change to the owner lists or to Configuration::idempotency_owner().
+  // The epoch of the last change to the owner lists, to Configuration::idempotency_owner() or to a
+  // home.
   uint64_t partition_version = 0;
   uint64_t move_epoch = 0;  // epoch at which the current move began; 0: not moving
   std::vector<NodeNumber> owners;
@@ -77,9 +81,18 @@ struct Partition {
   std::vector<NodeNumber> draining_owners;  // ascending
   // The epoch at which the idempotency owner last changed; 0: never.
   uint64_t idempotency_owner_since = 0;
+  // One item per replication factor that has had a Redis database, in ascending order (H1).
+  std::vector<Home> homes = {};
+
+  const Home* recorded_home(uint8_t n) const {
+    for (const Home& home : homes) {
+      if (home.n == n) return &home;
+    }
+    return nullptr;
+  }
   bool operator==(const Partition&) const = default;
   VORDB_FIELDS(Partition, partition_version, move_epoch, owners, next_owners, draining_owners,
-               idempotency_owner_since)
+               idempotency_owner_since, homes)
 };
 
 inline constexpr uint8_t kMaxReplication = 9;
@@ -98,11 +111,15 @@ struct Configuration {
   std::vector<Member> members;     // ascending by node; includes removed members
   NodeNumber last_node = 0;        // the highest member number assigned so far
   uint64_t removed_epoch = 0;      // epoch of the last removal of a member
+  uint32_t lost_members = 0;       // the number of members that have not handed off all their data
   std::vector<Partition> partitions;
   // Element n - 1 is the epoch at which a bucket first used replication factor n, or 0 if none has.
   std::array<uint64_t, kMaxReplication> replication_since{};
   std::map<BucketId, Bucket> buckets;
   std::map<std::string, BucketId, std::less<>> bucket_names;
+  // The numbered Redis databases that are not in `buckets`. Their IDs are reserved, so that a node
+  // can write to them without a majority (H9).
+  std::map<BucketId, Bucket> unopened_databases;
   // The IDs of the latest configuration operations, oldest first. A proposer looks for its own ID
   // here to learn that its operation was applied.
   std::vector<uint64_t> recent_operations;
@@ -110,8 +127,11 @@ struct Configuration {
   Features enabled_features;
   std::vector<User> users;  // ascending by id
 
-  const Bucket* bucket(BucketId id) const;
+  const Bucket* bucket(BucketId id) const;  // also finds an unopened database
   const Bucket* bucket(std::string_view name) const;
+  const Bucket* unopened_database(std::string_view name) const;
+  // Whether `buckets` has a Redis database with the replication factor `n`, or with any if it is 0.
+  bool has_database(uint8_t n = 0) const;
   // Whether a later configuration has created the bucket, so that its absence is no deletion. A
   // bucket's ID is the epoch of its creation.
   bool is_future_bucket(BucketId id) const { return id > epoch; }
@@ -120,6 +140,7 @@ struct Configuration {
   const Member* member(NodeNumber node) const;
   // Whether the node is known and not removed.
   bool is_member(NodeNumber node) const;
+  bool is_stopping(NodeNumber node) const;  // false for a removed member
   // Whether any member other than `node` has not been removed.
   bool has_other_members(NodeNumber node) const;
 
@@ -134,6 +155,8 @@ struct Configuration {
   // The owner that handles requests with idempotency keys: the first that has not been removed, or
   // 0 if there is none (D17).
   NodeNumber idempotency_owner(PlacementId placement) const;
+  // The owner that orders Redis commands (H1). Unless one is recorded, it is the idempotency owner.
+  Home home(PlacementId placement) const;
   // Whether the operation with this ID produced one of the last kMaxRecentOperations
   // configurations.
   bool has_applied(uint64_t operation) const;
@@ -142,18 +165,19 @@ struct Configuration {
   void add_bucket(Bucket bucket);
   bool operator==(const Configuration&) const = default;
   VORDB_FIELDS(Configuration, epoch, cluster_id, previous_checksum, ring_size, members, last_node,
-               removed_epoch, partitions, replication_since, buckets, bucket_names,
-               recent_operations, enabled_features, users)
+               removed_epoch, lost_members, partitions, replication_since, buckets, bucket_names,
+               unopened_databases, recent_operations, enabled_features, users)
 };
 
 // The epoch of a cluster's first configuration. The ID of a bucket or user is the epoch that
 // created it, so lower IDs are free for the built-in ones.
-inline constexpr uint64_t kFirstEpoch = 16;
+inline constexpr uint64_t kFirstEpoch = 32;
+inline constexpr BucketId kFirstDatabaseId = 16;  // initially reserved for Redis database 0
 constexpr BucketId default_bucket(BucketType type) { return BucketId(1 + uint8_t(type)); }
 inline constexpr BucketId kDefaultLww = default_bucket(BucketType::kLww);
 inline constexpr BucketId kDefaultSet = default_bucket(BucketType::kOrswot);
 inline constexpr BucketId kDefaultCounter = default_bucket(BucketType::kPnCounter);
-inline bool is_default_bucket(BucketId id) { return id < kFirstEpoch; }
+inline bool is_default_bucket(BucketId id) { return id < kFirstDatabaseId; }
 
 // Returns the first configuration of a cluster. `members` must be ascending by node.
 Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
@@ -176,8 +200,8 @@ Features features_to_enable(const Configuration& configuration);
 // Validates the settings of a new bucket. Returns InvalidArgument with the valid range.
 absl::Status check_bucket_config(const BucketConfig& config);
 
-// Returns the next configuration, or InvalidArgument or AlreadyExists. Returns Unavailable for the
-// type `redis` until all members support it.
+// Returns the next configuration, or InvalidArgument or AlreadyExists. An unopened database keeps
+// its ID, and so its data, if `config` has its type and replication factor.
 absl::StatusOr<Configuration> create_bucket(const Configuration& current, BucketConfig config);
 // Returns the next configuration, or NotFound, or PermissionDenied for a default bucket.
 absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name);

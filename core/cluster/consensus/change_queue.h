@@ -27,7 +27,9 @@ struct Requester {
   uint64_t request = 0;      // client op ID, operator request ID or joiner nonce
   uint16_t shard = 0;        // for kClient: the shard of the client's coordinator
   std::string address = {};  // for kJoiner: the address of the joining node
-  VORDB_FIELDS(Requester, kind, request, shard, address)
+  // The response waits until the other available members use the resulting configuration too.
+  bool waits_for_members = false;
+  VORDB_FIELDS(Requester, kind, request, shard, address, waits_for_members)
 };
 
 // The actions that the caller of ChangeQueue must perform.

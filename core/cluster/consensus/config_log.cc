@@ -19,6 +19,8 @@ namespace {
 
 // Minimum interval between log messages about an outdated binary.
 constexpr uint64_t kMissingFeaturesLogIntervalUs = 10'000'000;
+// The longest time that a response waits for other members to use the configuration.
+constexpr uint64_t kMaxMemberWaitUs = 1'000'000;
 
 void respond_to_joiner(const Requester& joiner, const std::optional<ClientError>& error,
                        Context& ctx) {
@@ -106,10 +108,26 @@ void ConfigLog::force(const Requester& requester, Context& ctx) {
           ctx);
 }
 
+// A home that has not learned of the completed handoff still waits for the leaving node (H5).
 void ConfigLog::finish_leaves(Context& ctx) {
-  if (queue_.has_pending_leaves() &&
-      ctx.liveness.detector().is_stored_by_majority(ctx.config(), ctx.self()))
-    apply(queue_.finish_leaves(ctx.config()), ctx);
+  const FailureDetector& detector = ctx.liveness.detector();
+  const Configuration& current = ctx.config();
+  if (!queue_.has_pending_leaves() || !detector.is_stored_by_majority(current, ctx.self())) return;
+  for (const Member& m : current.members) {
+    if (ctx.node.is_peer(m) && detector.peer_health().is_available(m.node) &&
+        detector.epoch_of(m.node) < current.removed_epoch && current.has_database())
+      return;
+  }
+  apply(queue_.finish_leaves(current), ctx);
+}
+
+void ConfigLog::send_waiting_responses(Context& ctx) {
+  std::erase_if(waiting_responses_, [&](const WaitingResponse& response) {
+    if (ctx.now_us() < response.deadline_us && !ctx.liveness.is_epoch_in_use(response.epoch, ctx))
+      return false;
+    respond(response.to, response.error, ctx);
+    return true;
+  });
 }
 
 void ConfigLog::reject_leaves(const ClientError& error, Context& ctx) {
@@ -121,8 +139,15 @@ void ConfigLog::apply(ChangeEffects effects, Context& ctx) {
   if (!effects.internal_status.ok())
     ctx.log(LogLevel::kDebug, std::string(effects.internal_status.message()));
   if (effects.abandon_proposal) paxos_->abandon();
-  for (ChangeEffects::Response& response : effects.responses)
-    respond(response.to, std::move(response.error), ctx);
+  for (ChangeEffects::Response& response : effects.responses) {
+    if (response.to.waits_for_members && ctx.config().has_database()) {
+      waiting_responses_.push_back({response.to, std::move(response.error), ctx.config().epoch,
+                                    ctx.now_us() + kMaxMemberWaitUs});
+    } else {
+      respond(response.to, std::move(response.error), ctx);
+    }
+  }
+  send_waiting_responses(ctx);
   if (effects.successor) propose(std::move(effects.successor), ctx);
 }
 
@@ -163,6 +188,7 @@ void ConfigLog::tick(Context& ctx) {
 }
 
 void ConfigLog::make_progress(Context& ctx) {
+  send_waiting_responses(ctx);
   propose_next(ctx);
   deliver_to_self(ctx);
 }

@@ -84,6 +84,16 @@ class ConfigLog {
   void check(const LocalNode& node) const;  // asserts the invariants
 
  private:
+  // See Requester::waits_for_members.
+  struct WaitingResponse {
+    Requester to;
+    std::optional<ClientError> error;
+    uint64_t epoch = 0;
+    uint64_t deadline_us = 0;
+    VORDB_FIELDS(WaitingResponse, to, error, epoch, deadline_us)
+  };
+
+  void send_waiting_responses(Context& ctx);
   bool can_propose(const Context& ctx) const;
   void propose_next(Context& ctx);
   void propose(std::shared_ptr<const Configuration> value, Context& ctx);
@@ -101,11 +111,12 @@ class ConfigLog {
   std::map<NodeNumber, pb::ClusterMessage> deferred_requests_;
   // Paxos responses, keyed by the commit that must be durable before they are sent (C4).
   std::map<OpId, std::vector<OutgoingMessage>> held_responses_;
+  std::vector<WaitingResponse> waiting_responses_;
   // This node's proposer has chosen the configuration being installed, and must announce it.
   bool is_chosen_locally_ = false;
   uint64_t missing_features_logged_us_ = 0;  // last time that missing features were logged
   VORDB_FIELDS(ConfigLog, queue_, paxos_, messages_to_self_, deferred_requests_, held_responses_,
-               is_chosen_locally_, missing_features_logged_us_)
+               waiting_responses_, is_chosen_locally_, missing_features_logged_us_)
 };
 
 // Sends the result of a change to its requester; nullopt: success.

@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "core/base/assert.h"
 #include "core/cluster/access/user_changes.h"
+#include "core/cluster/config/homes.h"
 #include "core/cluster/config/partition_moves.h"
 #include "core/cluster/config/quorum.h"
 
@@ -143,7 +144,9 @@ Result begin_rebuild_leave(NodeNumber node, bool exclusive, const Configuration&
     if (p.move_epoch != 0 || (exclusive && !p.draining_owners.empty()))
       return absl::FailedPreconditionError("partitions are moving; the rebuild must wait");
   }
-  return leave(node, true, current);  // the node returns as a new member
+  Result next = leave(node, true, current);  // the node returns as a new member
+  if (next.ok()) ++next->lost_members;
+  return next;
 }
 
 Result finish_leave(NodeNumber node, const Configuration& current) {
@@ -316,6 +319,12 @@ Result dispatch_operation(const ConfigOperation& operation, const Configuration&
       return enable_features(operation.features, current);
     case Kind::kChangeUser:
       return change_user(current, operation.user);
+    case Kind::kStop:
+      return stop_member(current, operation.node, operation.home_moves);
+    case Kind::kResume:
+      return resume_member(current, operation.node);
+    case Kind::kClaimHomes:
+      return claim_homes(current, operation.home_moves);
   }
   return absl::InvalidArgumentError("unknown operation");
 }
@@ -336,6 +345,7 @@ void remove_member(Configuration& next, NodeNumber node) {
   VORDB_ASSERT(next.is_member(node), "the member is unknown or already removed");
   find(next, node)->status = MemberStatus::kRemoved;
   next.removed_epoch = next.epoch;
+  if (has_role_in_ring(next, node)) ++next.lost_members;
   stop_draining(next, node);
 }
 
@@ -347,6 +357,12 @@ absl::StatusOr<Configuration> apply(const ConfigOperation& operation,
                "an operation must append one entry to its cluster's log (C1)");
   VORDB_ASSERT(next->last_node >= current.last_node, "member numbers would be reused (C3)");
   update_idempotency_owners(current, *next);
+  update_homes(current, *next, [&](uint16_t partition, NodeNumber owner) {
+    return std::any_of(operation.completed_moves.begin(), operation.completed_moves.end(),
+                       [&](const CompletedMove& move) {
+                         return move.partition == partition && contains(move.lagging_owners, owner);
+                       });
+  });
   std::vector<uint64_t>& recent = next->recent_operations;
   recent.push_back(operation.id);
   if (recent.size() > kMaxRecentOperations) recent.erase(recent.begin());
@@ -371,6 +387,7 @@ Configuration force_single_member(const Configuration& current, NodeNumber node,
     p.partition_version = next.epoch;
   }
   update_idempotency_owners(current, next);
+  update_homes(current, next);
   return next;
 }
 

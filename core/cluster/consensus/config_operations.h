@@ -47,8 +47,9 @@ struct Joiner {
 struct CompletedMove {
   uint16_t partition = 0;
   uint64_t move_epoch = 0;
+  std::vector<NodeNumber> lagging_owners = {};  // the pending owners that are not caught up
   bool operator==(const CompletedMove&) const = default;
-  VORDB_FIELDS(CompletedMove, partition, move_epoch)
+  VORDB_FIELDS(CompletedMove, partition, move_epoch, lagging_owners)
 };
 
 // As of `epoch`, `node` has handed off and deleted its data of the partition.
@@ -79,6 +80,9 @@ struct ConfigOperation {
     kEnableFeatures,   // enables `features`, which all remaining members must support
     kChangeUser,       // applies the change in `user`
     kFlushBucket,      // empties the Redis database `bucket`
+    kStop,             // marks `node` as stopping, and applies its `home_moves`
+    kResume,           // clears that mark
+    kClaimHomes,       // applies the `home_moves` to `node`
   };
   Kind kind = Kind::kProgress;
   uint64_t id = 0;  // a random ID that stays the same when the operation is retried
@@ -93,9 +97,10 @@ struct ConfigOperation {
   Features features;
   std::vector<CompletedMove> completed_moves;
   std::vector<CompletedHandoff> completed_handoffs;
+  std::vector<HomeMove> home_moves;
   UserChange user;
   VORDB_FIELDS(ConfigOperation, kind, id, bucket, joiner, node, nonce, accept_loss, is_exclusive,
-               address, zone, features, completed_moves, completed_handoffs, user)
+               address, zone, features, completed_moves, completed_handoffs, home_moves, user)
 };
 
 // Returns the next configuration, or:

@@ -15,6 +15,7 @@ namespace vordb::cluster {
 namespace {
 
 constexpr uint32_t kLastStep = 4;
+constexpr size_t kMaxLinks = 4096;
 
 ProcessRecord sender_process(const pb::Heartbeat& heartbeat) {
   return {heartbeat.start_id(), heartbeat.boot(), heartbeat.position()};
@@ -43,6 +44,7 @@ void put_initial_process_history(Batch* batch, Context& ctx) {
 
 void Handshakes::reset(const NodeOptions& options) {
   peer_processes_ = {};
+  starting_members_.clear();
   prober_ = AddressProber(options);
 }
 
@@ -60,8 +62,39 @@ const std::string& Handshakes::address_of(const Member& member) const {
 }
 
 void Handshakes::record_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Context& ctx) {
+  record_startup(from, heartbeat);
   if (peer_processes_.record_heartbeat(from, sender_process(heartbeat), heartbeat.serving()))
     store_process_history(WriteKind::kProcessHistory, ctx);
+}
+
+void Handshakes::record_startup(NodeNumber from, const pb::Heartbeat& heartbeat) {
+  if (!peer_processes_.accepts(from, heartbeat.start_id())) return;
+  if (heartbeat.starting()) {
+    starting_members_.insert(from);
+  } else {
+    starting_members_.erase(from);
+  }
+}
+
+// A link without a record counts as open, so forgetting them only delays the detection of a crash.
+void Handshakes::record_link(LinkChanged link) {
+  if (links_.size() == kMaxLinks) links_.clear();
+  const std::string address = link.address;
+  links_[address] = std::move(link);
+}
+
+// A connection to a new process is of no use until that process has been accepted and has started.
+std::vector<NodeNumber> Handshakes::offline_members(const Context& ctx) const {
+  std::vector<NodeNumber> offline;
+  for (const Member& m : ctx.config().members) {
+    if (!ctx.node.is_peer(m)) continue;
+    const auto link = links_.find(address_of(m));
+    const bool is_closed =
+        link != links_.end() &&
+        (!link->second.is_open || !peer_processes_.accepts(m.node, link->second.start_id));
+    if (is_closed || starting_members_.contains(m.node)) offline.push_back(m.node);
+  }
+  return offline;
 }
 
 // ---- Handshakes
@@ -158,6 +191,7 @@ void Handshakes::receive_from_member(const pb::PeerMessage& message, Context& ct
                                                       ctx.liveness.is_unresponsive(from, ctx)});
     if (verdict == Verdict::kRejected) ctx.liveness.record_rejected_process(from, now_us);
     has_changed = verdict == Verdict::kUpdated;
+    record_startup(from, handshake.heartbeat());
   }
 
   // Respond when the decision is durable.

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -38,6 +39,10 @@ class Handshakes {
   const std::string& address_of(const Member& member) const;
   // Persists the fact that the member's process is serving when a heartbeat first shows it.
   void record_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Context& ctx);
+
+  void record_link(LinkChanged link);
+  // The members that would not receive a request, in ascending order (PeerHealth::offline_nodes).
+  std::vector<NodeNumber> offline_members(const Context& ctx) const;
 
   // Returns a nonce to send to `address`. A node proves that it runs there by echoing the nonce.
   uint64_t nonce_for(const std::string& address, Context& ctx) {
@@ -79,14 +84,17 @@ class Handshakes {
 
   // Returns nullopt after the last message of a handshake.
   static std::optional<Step> response_to(const pb::Handshake& handshake, NodeNumber from);
+  void record_startup(NodeNumber from, const pb::Heartbeat& heartbeat);
   bool is_missing(const Member& member, const Context& ctx) const;
   void send(const Step& next, Context& ctx);
   OpId store_process_history(WriteKind kind, Context& ctx) const;
 
   PeerProcessTracker peer_processes_;
   AddressProber prober_;
-  std::map<OpId, Step> held_steps_;  // keyed by the commit that must be durable first
-  VORDB_FIELDS(Handshakes, peer_processes_, prober_, held_steps_)
+  std::map<OpId, Step> held_steps_;           // keyed by the commit that must be durable first
+  std::map<std::string, LinkChanged> links_;  // the last event for each address
+  std::set<NodeNumber> starting_members_;
+  VORDB_FIELDS(Handshakes, peer_processes_, prober_, held_steps_, links_, starting_members_)
 };
 
 // Adds the process history to a batch that makes this disk a member. A new member serves

@@ -129,14 +129,14 @@ TEST_CASE("join: a requested join fails on a permanent rejection or a timeout") 
 
 TEST_CASE("join: an admission must match this node and this attempt") {
   Joining node = by_operator();
-  CHECK_FALSE(node.receive(admission(with_joiner(20), kNonce + 1)).admission);
-  CHECK_FALSE(node.receive(admission(with_joiner(20, MemberStatus::kRemoved))).admission);
-  const JoinEffects effects = node.receive(admission(with_joiner(20)));
+  CHECK_FALSE(node.receive(admission(with_joiner(40), kNonce + 1)).admission);
+  CHECK_FALSE(node.receive(admission(with_joiner(40, MemberStatus::kRemoved))).admission);
+  const JoinEffects effects = node.receive(admission(with_joiner(40)));
   REQUIRE(effects.admission);
-  CHECK(effects.admission->epoch == 20);
+  CHECK(effects.admission->epoch == 40);
   CHECK(effects.node == 3);
   node.attempt.begin_storing();
-  CHECK_FALSE(node.receive(admission(with_joiner(20))).admission);
+  CHECK_FALSE(node.receive(admission(with_joiner(40))).admission);
   node.attempt.confirm();
   CHECK(node.attempt.is_confirming());
   node.attempt.check();
@@ -144,14 +144,14 @@ TEST_CASE("join: an admission must match this node and this attempt") {
 
 TEST_CASE("join: a rejoining node names its cluster and keeps a newer configuration (C23)") {
   Joining node(JoinAttempt::for_rejoin(options(), {"h1:1"}, kNonce));
-  node.current = with_joiner(21);
+  node.current = with_joiner(41);
   for (const uint16_t shard : {0, 1}) node.attempt.record_empty_report(shard, 1);
   const JoinEffects sent = node.tick(0);
   REQUIRE(sent.outgoing);
   CHECK(sent.outgoing->second.join().rejoin_cluster() == node.current.cluster_hash());
-  const JoinEffects effects = node.receive(admission(with_joiner(20)));
+  const JoinEffects effects = node.receive(admission(with_joiner(40)));
   REQUIRE(effects.admission);
-  CHECK(effects.admission->epoch == 21);
+  CHECK(effects.admission->epoch == 41);
 }
 
 TEST_CASE("join: the wait reason is logged after a delay, and then once a minute") {

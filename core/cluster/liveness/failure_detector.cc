@@ -102,20 +102,28 @@ bool FailureDetector::try_acquire_update_permit(NodeNumber to, uint64_t now_us,
   return true;
 }
 
+const HealthReport& FailureDetector::health_of(NodeNumber node) const {
+  static const HealthReport kUnknown;
+  const auto peer = peers_.find(node);
+  return peer == peers_.end() ? kUnknown : peer->second.health;
+}
+
 bool FailureDetector::update_suspects(const Configuration& current, NodeNumber self,
-                                      const std::vector<NodeNumber>& unresponsive_nodes) {
+                                      const HealthReport& own, bool is_starting) {
   PeerHealth health;
+  health.offline_nodes = own.offline_nodes;
   for (const Member& m : current.members) {
     if (m.node == self || m.status == MemberStatus::kRemoved) continue;
     const HealthReport& report = peers_[m.node].health;
-    const bool is_unresponsive = contains(unresponsive_nodes, m.node);
+    const bool is_unresponsive = contains(own.unresponsive_nodes, m.node);
     const bool drops_data = report.disk_stalled || report.is_quarantined;
-    const bool is_blocked =
-        !is_unresponsive && (drops_data || contains(report.unresponsive_nodes, self));
+    const bool is_deaf = !is_starting && contains(report.unresponsive_nodes, self);
+    const bool is_blocked = !is_unresponsive && (drops_data || is_deaf);
     if (is_blocked) health.blocked_nodes.push_back(m.node);
     if (is_unresponsive || is_blocked || m.status == MemberStatus::kDown)
       health.suspected_nodes.push_back(m.node);
-    if (!is_unresponsive && report.is_slow) health.slow_nodes.push_back(m.node);
+    if (!is_unresponsive && (report.is_slow || report.is_stopping))
+      health.slow_nodes.push_back(m.node);
     for (const NodeNumber other : report.unresponsive_nodes)
       health.broken_links.emplace_back(std::minmax(m.node, other));
   }

@@ -25,9 +25,14 @@ struct HealthReport {
   bool is_slow = false;  // the member is starting, or its disk was slow recently
   std::vector<NodeNumber> unresponsive_nodes = {};
   bool is_quarantined = false;  // its timestamps are too far ahead, so it rejects requests
+  bool is_stopping = false;     // its process is about to exit
+  std::vector<NodeNumber> offline_nodes = {};  // see PeerHealth
+  uint64_t epoch_in_use = 0;                   // the lowest epoch that any of its shards uses
+  bool is_known = false;                       // false until the first heartbeat
 
   bool operator==(const HealthReport&) const = default;
-  VORDB_FIELDS(HealthReport, disk_stalled, is_slow, unresponsive_nodes, is_quarantined)
+  VORDB_FIELDS(HealthReport, disk_stalled, is_slow, unresponsive_nodes, is_quarantined, is_stopping,
+               offline_nodes, epoch_in_use, is_known)
 };
 
 class FailureDetector {
@@ -82,10 +87,11 @@ class FailureDetector {
   void record_health(NodeNumber from, HealthReport report) {
     peers_[from].health = std::move(report);
   }
-  // Recomputes peer_health() from the members' last reports and this node's own list of
-  // unresponsive members. Returns true if it has changed.
-  bool update_suspects(const Configuration& current, NodeNumber self,
-                       const std::vector<NodeNumber>& unresponsive_nodes);
+  const HealthReport& health_of(NodeNumber node) const;
+  // Recomputes peer_health() from the members' last reports and this node's `own`. Returns true if
+  // it has changed. `is_starting` means that the reports may refer to this node's previous process.
+  bool update_suspects(const Configuration& current, NodeNumber self, const HealthReport& own,
+                       bool is_starting);
   const PeerHealth& peer_health() const { return peer_health_; }
   const std::vector<NodeNumber>& suspected_nodes() const { return peer_health_.suspected_nodes; }
 

@@ -85,8 +85,8 @@ TEST_CASE("failure detector: a reset forgets all peers") {
   FailureDetector detector = started();
   CHECK(detector.try_begin_heartbeat_round(200, kLimits));
   detector.record_message(2, 5, true, 200);
-  CHECK(detector.update_suspects(members(3), 1, {3}));
-  CHECK_FALSE(detector.update_suspects(members(3), 1, {3}));
+  CHECK(detector.update_suspects(members(3), 1, {.unresponsive_nodes = {3}}, false));
+  CHECK_FALSE(detector.update_suspects(members(3), 1, {.unresponsive_nodes = {3}}, false));
   detector.reset(205);
   CHECK(detector.suspected_nodes().empty());
   CHECK_FALSE(detector.is_reachable(2, 205, kLimits));
@@ -101,13 +101,13 @@ TEST_CASE("failure detector: a member that is not silent may still be unable to 
   detector.record_health(3, {.unresponsive_nodes = {1, 4}});
   detector.record_health(4, {.is_slow = true});
   detector.record_health(5, {.unresponsive_nodes = {4, 6}});
-  detector.update_suspects(members(6), 1, {6});
+  detector.update_suspects(members(6), 1, {.unresponsive_nodes = {6}}, false);
   CHECK(detector.suspected_nodes() == Nodes{2, 3, 6});
   CHECK(detector.peer_health().blocked_nodes == Nodes{2, 3});
   CHECK(detector.peer_health().slow_nodes == Nodes{4});
   CHECK(detector.peer_health().broken_links == std::vector<PeerHealth::Link>{{4, 5}});
   detector.record_health(2, {});
-  CHECK(detector.update_suspects(members(6), 1, {6}));
+  CHECK(detector.update_suspects(members(6), 1, {.unresponsive_nodes = {6}}, false));
   CHECK(detector.suspected_nodes() == Nodes{3, 6});
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "core/cluster/config/acceptors.h"
 #include "core/cluster/liveness/clock_check.h"
 #include "core/env/membership_fault_points.h"
 #include "core/env/membership_knobs.h"
@@ -30,6 +31,7 @@ pb::ClusterMessage config_request() {
 void Liveness::reset(uint64_t now_us) {
   detector_.reset(now_us);
   health_.unresponsive_nodes.clear();
+  health_.offline_nodes.clear();
 }
 
 void Liveness::record_message(NodeNumber from, uint64_t epoch, bool is_verified, Context& ctx) {
@@ -48,10 +50,15 @@ void Liveness::record_message(NodeNumber from, uint64_t epoch, bool is_verified,
 
 void Liveness::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Context& ctx) {
   ctx.clock_check.record_heartbeat(from, heartbeat, ctx);
-  detector_.record_health(from, {heartbeat.disk_stalled(),
-                                 heartbeat.slow(),
-                                 {heartbeat.silent().begin(), heartbeat.silent().end()},
-                                 heartbeat.quarantined()});
+  detector_.record_health(
+      from, {.disk_stalled = heartbeat.disk_stalled(),
+             .is_slow = heartbeat.slow(),
+             .unresponsive_nodes = {heartbeat.silent().begin(), heartbeat.silent().end()},
+             .is_quarantined = heartbeat.quarantined(),
+             .is_stopping = heartbeat.stopping(),
+             .offline_nodes = {heartbeat.offline().begin(), heartbeat.offline().end()},
+             .epoch_in_use = heartbeat.epoch_in_use(),
+             .is_known = true});
 }
 
 void Liveness::send_heartbeats(Context& ctx) {
@@ -84,6 +91,10 @@ pb::Heartbeat Liveness::make_heartbeat(NodeNumber to, const Context& ctx) const 
   heartbeat.set_slow(health_.is_slow || is_waiting_to_serve(ctx.service()));
   heartbeat.mutable_silent()->Assign(health_.unresponsive_nodes.begin(),
                                      health_.unresponsive_nodes.end());
+  heartbeat.set_starting(is_waiting_to_serve(ctx.service()));
+  heartbeat.set_stopping(ctx.node.is_stopping());
+  heartbeat.mutable_offline()->Assign(health_.offline_nodes.begin(), health_.offline_nodes.end());
+  heartbeat.set_epoch_in_use(ctx.node.epoch_in_use());
   return heartbeat;
 }
 
@@ -92,7 +103,7 @@ bool Liveness::try_acquire_update_permit(NodeNumber to, const Context& ctx) {
                                              ctx.env.knobs.membership.config_update_us);
 }
 
-void Liveness::update_own_health(Context& ctx) {
+void Liveness::update_own_health(std::vector<NodeNumber> offline_nodes, Context& ctx) {
   const uint64_t now_us = ctx.now_us();
   const DiskBacklog backlog = ctx.env.disk.backlog();
   const uint64_t timeout_ms =
@@ -100,6 +111,8 @@ void Liveness::update_own_health(Context& ctx) {
   if (backlog.is_stalled() || backlog.age_us >= timeout_ms * 1000 / kSlowDiskDivisor)
     slow_until_us_ = now_us + kSlowDiskPenaltyUs;
   HealthReport health{backlog.is_stalled(), now_us < slow_until_us_, {}};
+  health.is_stopping = ctx.node.is_stopping();
+  health.offline_nodes = std::move(offline_nodes);
   for (const Member& m : ctx.config().members) {
     if (ctx.node.is_peer(m) && is_unresponsive(m.node, ctx))
       health.unresponsive_nodes.push_back(m.node);
@@ -119,8 +132,21 @@ void Liveness::update_own_health(Context& ctx) {
 }
 
 void Liveness::publish_suspects(Context& ctx) {
-  if (detector_.update_suspects(ctx.config(), ctx.self(), health_.unresponsive_nodes))
+  const bool is_starting = !detector_.is_past_grace_period(ctx.now_us(), ctx.timeouts());
+  if (detector_.update_suspects(ctx.config(), ctx.self(), health_, is_starting))
     ctx.notify_shards(detector_.peer_health());
+}
+
+bool Liveness::has_majority(const Context& ctx) const {
+  return has_available_majority(ctx.config(), detector_.peer_health());
+}
+
+bool Liveness::is_epoch_in_use(uint64_t epoch, const Context& ctx) const {
+  return std::all_of(
+      ctx.config().members.begin(), ctx.config().members.end(), [&](const Member& m) {
+        return !ctx.node.is_peer(m) || !detector_.peer_health().is_available(m.node) ||
+               detector_.health_of(m.node).epoch_in_use >= epoch;
+      });
 }
 
 bool Liveness::is_unresponsive(NodeNumber node, const Context& ctx) const {

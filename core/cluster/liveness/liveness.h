@@ -48,7 +48,7 @@ class Liveness {
   // ---- Health
 
   // Recomputes own_health() from the disk's backlog and the received messages.
-  void update_own_health(Context& ctx);
+  void update_own_health(std::vector<NodeNumber> offline_nodes, Context& ctx);
   // The health that this node reports in its heartbeats.
   const HealthReport& own_health() const { return health_; }
   // Sends the health of the other members to the shards if it has changed.
@@ -59,6 +59,10 @@ class Liveness {
   bool is_reachable(NodeNumber node, const Context& ctx) const {
     return detector_.is_reachable(node, ctx.now_us(), ctx.timeouts());
   }
+  // Whether this node and the available members are a majority of the acceptors.
+  bool has_majority(const Context& ctx) const;
+  // Whether all shards of all available members have reported `epoch` or a later one.
+  bool is_epoch_in_use(uint64_t epoch, const Context& ctx) const;
   const FailureDetector& detector() const { return detector_; }
 
  private:

@@ -118,6 +118,7 @@ void Maintenance::tick_rebuild(Context& ctx) {
 void Maintenance::tick(Context& ctx) {
   ctx.config_log.finish_leaves(ctx);
   report_blocked_moves(ctx);
+  handover_.advance(moves_.shard_reports(), ctx);
   if (!ctx.node.is_member() || ctx.env.buggify(MembershipFaultPoint::kDelayMaintenance)) return;
   const bool is_confirmed = !ctx.node.has_status(MemberStatus::kJoining);
   if (is_confirmed) {
@@ -129,6 +130,21 @@ void Maintenance::tick(Context& ctx) {
     submit_unless_joining(std::move(operation), ctx);
   }
   if (is_confirmed) propose_features(ctx);
+  open_written_databases(ctx);
+}
+
+// Records the databases that were written without a majority, so that backups include them (H9).
+void Maintenance::open_written_databases(Context& ctx) const {
+  for (const ShardReport& report : moves_.shard_reports()) {
+    for (const BucketId id : report.written_databases) {
+      const auto database = ctx.config().unopened_databases.find(id);
+      if (database == ctx.config().unopened_databases.end()) continue;
+      ConfigOperation operation;
+      operation.kind = ConfigOperation::Kind::kCreateBucket;
+      operation.bucket = database->second.config;
+      return submit_unless_joining(std::move(operation), ctx);
+    }
+  }
 }
 
 // Logs the silent members that block moves, and fails the leave requests that are waiting.

@@ -1,5 +1,5 @@
 // The periodic tasks that no request triggers: completing partition moves and leaves, enabling
-// features, and rebuilding a member with corrupt data.
+// features, moving home replicas (handover.h), and rebuilding a member with corrupt data.
 //
 // Each member reports its move progress to one proposer (see MoveTracker). Any member can be the
 // proposer, and the reports fail over to the next one if they have no effect.
@@ -10,6 +10,7 @@
 
 #include "core/api/messages.h"
 #include "core/base/fields.h"
+#include "core/cluster/maintenance/handover.h"
 #include "core/cluster/maintenance/move_tracker.h"
 #include "core/cluster/node/context.h"
 #include "proto/peer.pb.h"
@@ -26,6 +27,11 @@ class Maintenance {
   void receive_shard_report(ShardReport report) { moves_.record_shard_report(std::move(report)); }
   void receive_move_report(NodeNumber from, const pb::MoveReport& report, const Context& ctx);
 
+  // See Handover::begin_stop().
+  void begin_stop(const Requester& requester, Context& ctx) {
+    handover_.begin_stop(requester, ctx);
+  }
+
   // Explains to the operator, once, why a removed node serves nothing.
   void log_removal(Context& ctx);
   // Takes the next step of a rebuild (see RebuildController): the member records the corruption,
@@ -41,11 +47,13 @@ class Maintenance {
   void send_move_report(Context& ctx);
   void propose_progress(Context& ctx);
   void propose_features(Context& ctx);
+  void open_written_databases(Context& ctx) const;
 
   MoveTracker moves_;
+  Handover handover_;
   uint64_t features_up_to_date_us_ = 0;  // last time that no feature was waiting to be enabled
   bool removal_logged_ = false;
-  VORDB_FIELDS(Maintenance, moves_, features_up_to_date_us_, removal_logged_)
+  VORDB_FIELDS(Maintenance, moves_, handover_, features_up_to_date_us_, removal_logged_)
 };
 
 }  // namespace vordb::cluster

@@ -127,6 +127,19 @@ bool MoveTracker::poll_cutover(const Configuration& current, uint16_t partition,
   return all_caught_up || inputs.now_us >= ready.since_us + inputs.knobs.move_cutover_wait_us;
 }
 
+std::vector<NodeNumber> MoveTracker::lagging_owners(const Configuration& current,
+                                                    uint16_t partition) const {
+  std::vector<NodeNumber> lagging;
+  for (uint8_t n = 1; n <= kMaxReplication; ++n) {
+    if (current.replication_since[n - 1] == 0) continue;
+    for (const NodeNumber node : current.next_owners({n, partition})) {
+      if (!is_caught_up(node, {n, partition}, current.partitions[partition].move_epoch))
+        lagging.push_back(node);
+    }
+  }
+  return lagging;
+}
+
 bool MoveTracker::is_proposal_due(const Inputs& inputs) const {
   return inputs.now_us >= last_proposal_us_ + inputs.knobs.move_propose_us;
 }
@@ -140,7 +153,8 @@ ConfigOperation MoveTracker::propose(const Configuration& current,
   for (uint32_t p = 0; p < current.ring_size; ++p) {
     const uint64_t move = current.partitions[p].move_epoch;
     if (move != 0 && poll_cutover(current, uint16_t(p), unresponsive_nodes, inputs))
-      operation.completed_moves.push_back({uint16_t(p), move});
+      operation.completed_moves.push_back(
+          {uint16_t(p), move, lagging_owners(current, uint16_t(p))});
   }
   for (const auto& [node, progress] : member_reports_) {
     for (const uint16_t p : progress.drained_partitions) {

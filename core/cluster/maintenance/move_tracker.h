@@ -36,6 +36,7 @@ class MoveTracker {
 
   // Records the latest report of a local shard.
   void record_shard_report(ShardReport report);
+  const std::vector<ShardReport>& shard_reports() const { return shard_reports_; }
   // Whether any local vnode has detected corruption.
   bool has_corruption() const;
   // Records the latest report of another member.
@@ -78,6 +79,7 @@ class MoveTracker {
 
   MemberReport own_progress() const;
   bool is_caught_up(NodeNumber node, PlacementId placement, uint64_t move) const;
+  std::vector<NodeNumber> lagging_owners(const Configuration& current, uint16_t partition) const;
   bool poll_cutover(const Configuration& current, uint16_t partition,
                     const std::vector<NodeNumber>& unresponsive_nodes, const Inputs& inputs);
 

@@ -68,8 +68,9 @@ TEST_CASE("moves: a cutover needs a quorum of caught-up owners and a grace perio
   tracker.moves.receive(4, caught_up(kMove), 1);
   CHECK(tracker.completed(2).empty());
   CHECK(tracker.completed(1 + kKnobs.move_cutover_wait_us).empty());
+  // The owner that has not caught up is reported, so that it does not become the home (H5).
   CHECK(tracker.completed(2 + kKnobs.move_cutover_wait_us) ==
-        std::vector<CompletedMove>{{0, kMove}});
+        std::vector<CompletedMove>{{0, kMove, {1}}});
 }
 
 TEST_CASE("moves: a cutover is immediate if all reachable pending owners are caught up") {

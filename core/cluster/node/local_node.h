@@ -55,6 +55,13 @@ class LocalNode {
     return member.node != number_ && member.status != MemberStatus::kRemoved;
   }
 
+  // Whether the process is about to exit (H5).
+  bool is_stopping() const { return is_stopping_; }
+  void set_stopping() { is_stopping_ = true; }
+  // The lowest epoch that any shard uses.
+  uint64_t epoch_in_use() const { return epoch_in_use_; }
+  void set_epoch_in_use(uint64_t epoch) { epoch_in_use_ = epoch; }
+
   // ---- Conditions that restrict the service level
 
   bool is_displaced() const { return is_displaced_; }  // decided by Outsiders (C37, C38)
@@ -100,10 +107,13 @@ class LocalNode {
   NodeNumber installing_number_ = 0;  // this node's member number in `installing_`
   bool is_displaced_ = false;
   bool is_quarantined_ = false;
+  bool is_stopping_ = false;
+  uint64_t epoch_in_use_ = 0;
   std::deque<PendingWrite> pending_writes_;
   OpId last_op_ = 0;
   VORDB_FIELDS(LocalNode, options_, number_, nonce_, current_, installing_, installing_number_,
-               is_displaced_, is_quarantined_, pending_writes_, last_op_)
+               is_displaced_, is_quarantined_, is_stopping_, epoch_in_use_, pending_writes_,
+               last_op_)
 };
 
 }  // namespace vordb::cluster

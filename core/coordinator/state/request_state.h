@@ -19,6 +19,7 @@
 #include "core/api/messages.h"
 #include "core/base/box.h"
 #include "core/base/fields.h"
+#include "core/coordinator/state/home_route.h"
 #include "core/coordinator/state/lock_table.h"
 #include "core/coordinator/state/merge_responses.h"
 #include "core/coordinator/state/owner_sets.h"
@@ -60,6 +61,8 @@ struct QuorumState {
   bool needs_read = false;              // whether a quorum read precedes the mutation (C16, D19)
   bool wants_all_replicas = false;      // whether the read waits for every reachable owner
   bool may_read_whole_key = true;       // false once a Redis key proved too large to read in full
+
+  HomeRoute home;  // for a Redis request: the owner that must execute it
 
   KeyRead read;  // the read that is sent to owners
   // The writes that the client has already seen, which the result must include. May be null.
@@ -137,11 +140,11 @@ struct QuorumState {
   uint64_t retry_us = UINT64_MAX;  // the monotonic time at which the current stage is retried
   uint8_t retry_round = 0;         // the number of retries so far, for exponential backoff
   VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_checking_set_exists,
-               needs_read, wants_all_replicas, may_read_whole_key, read, causal_context, mutation,
-               redis_read, tried_owners, responders, responses, merged_token, error, subkeys,
-               senders, entry_holders, acked_senders, mutator, mutation_holders, was_resent,
-               ignore_acks, write_back_if_no_op, write_back_always, dot, reply, observation,
-               retry_us, retry_round)
+               needs_read, wants_all_replicas, may_read_whole_key, home, read, causal_context,
+               mutation, redis_read, tried_owners, responders, responses, merged_token, error,
+               subkeys, senders, entry_holders, acked_senders, mutator, mutation_holders,
+               was_resent, ignore_acks, write_back_if_no_op, write_back_always, dot, reply,
+               observation, retry_us, retry_round)
 };
 
 // The state of a key listing (key_lister.h). Each partition is a separate operation (ListingPart).
@@ -159,9 +162,11 @@ struct ListingState {
   bool wants_all_replicas = false;
   uint8_t min_responses = 1;  // the number of owners that must respond for each partition
   std::vector<NodeNumber> missing_nodes;  // unreachable owners, which are not waited for again
-  uint32_t max_parts = 1;  // the number of partitions that may be queried concurrently
+  uint32_t max_parts = 1;   // the number of partitions that may be queried concurrently
+  bool needs_home = false;  // whether each partition is listed on its home (H1)
   VORDB_FIELDS(ListingState, bucket, replication_n, limit, parts, next_partition, keys, key_bytes,
-               skipped_keys, wants_all_replicas, min_responses, missing_nodes, max_parts)
+               skipped_keys, wants_all_replicas, min_responses, missing_nodes, max_parts,
+               needs_home)
 };
 
 // The state of the query for one partition of a key listing.
@@ -170,6 +175,7 @@ struct ListingPart {
   std::string after;  // the listing resumes after this key; empty: at the first key
   uint32_t limit = 0;
   OwnerMask tried_owners = 0;
+  HomeRoute home;
   uint64_t retry_us = 0;
   bool is_done = false;
   std::vector<std::string> keys;
@@ -179,7 +185,7 @@ struct ListingPart {
   std::vector<NodeNumber> responders;
   std::vector<NodeNumber> failed_nodes;
   uint8_t attempts = 0;  // the number of times that the query was sent
-  VORDB_FIELDS(ListingPart, listing, after, limit, tried_owners, retry_us, is_done, keys,
+  VORDB_FIELDS(ListingPart, listing, after, limit, tried_owners, home, retry_us, is_done, keys,
                stopped_after, skipped_keys, responders, failed_nodes, attempts)
 };
 
@@ -211,6 +217,10 @@ struct RequestState {
   // The time since the timeout began.
   uint64_t elapsed_us(const Turn& turn) const {
     return turn.env.clock.monotonic_us() + timeout_us(operation, turn) - deadline_us;
+  }
+  // The time at which a read stops waiting for the home, so that another owner can serve it (H4).
+  uint64_t fallback_us(const Turn& turn) const {
+    return deadline_us - timeout_us(operation, turn) / 4;
   }
   // The time that a replica has to apply a mutation: 3/4 of the remaining timeout, and at least 1
   // ms. The rest is left for the response, so that the client of an overdue mutation learns that it

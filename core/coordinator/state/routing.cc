@@ -17,7 +17,7 @@ constexpr int kSuspectedPenalty = 1000;
 // Returns 0 for a healthy node that is connected to all replicas in `candidates`.
 int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask candidates, int link_penalty,
                     const Turn& turn) {
-  if (turn.peers.is_suspected(node)) return kSuspectedPenalty;
+  if (!turn.peers.is_available(node)) return kSuspectedPenalty;
   int penalty = turn.peers.is_slow(node) ? kSlowPenalty : 0;
   for (const NodeNumber other : sets.nodes) {
     if (turn.peers.is_link_broken(node, other) && (sets.bit(other) & candidates) != 0)

@@ -13,6 +13,21 @@
 
 namespace vordb::coordinator {
 
+// Returns the bucket that the request names, or null. For a Redis request, that may be a database
+// that has not been opened yet (H9).
+inline const Bucket* named_bucket(const ClientRequest& request,
+                                  const Configuration& configuration) {
+  const Bucket* bucket = configuration.bucket(std::string_view(request.bucket));
+  return bucket || !is_redis(request.operation) ? bucket
+                                                : configuration.unopened_database(request.bucket);
+}
+
+// Whether the request must be executed by the home of its placement (H1).
+inline bool needs_home(const ClientRequest& request) {
+  return is_redis(request.operation) &&
+         (mutates(request.operation) || (!request.allows_stale && !request.all_replicas));
+}
+
 // Returns the placement of a key, where `key_hash` is its ring_hash().
 PlacementId placement_of(const Bucket& bucket, std::string_view key, uint64_t key_hash,
                          const Configuration& configuration);

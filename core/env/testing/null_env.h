@@ -23,6 +23,7 @@ class NullTelemetry : public Telemetry {
   void record_sent(ActorKind, uint8_t) override {}
   void record_transition(ActorKind, uint8_t) override {}
   void record_violation(std::string_view) override {}
+  void record_fallback(uint64_t) override {}
   void log(LogLevel, std::string_view) override {}
 };
 

@@ -2,24 +2,38 @@
 
 namespace vordb::vnode {
 
+namespace {
+
+ClientError replica_failure(ErrorCode code, const char* message, const char* hint) {
+  ClientError error = rejected(code, message, hint);
+  error.problem = ReplicaProblem::kFailed;
+  return error;
+}
+
+}  // namespace
+
 ClientError not_owner() {
   return rejected(ErrorCode::kNotReady, "this node does not own the partition",
                   "retry; cluster membership is changing");
 }
 
 ClientError corrupt_partition() {
-  return rejected(ErrorCode::kCorrupt, "the partition's data is corrupt on this node",
-                  "restore the node from its peers or a backup");
+  return replica_failure(ErrorCode::kCorrupt, "the partition's data is corrupt on this node",
+                         "restore the node from its peers or a backup");
 }
 
 ClientError read_failed() {
-  return rejected(ErrorCode::kUnavailable, "a disk read failed on the replica", "retry");
+  return replica_failure(ErrorCode::kUnavailable, "a disk read failed on the replica", "retry");
 }
 
 ClientError not_synced() {
   return rejected(ErrorCode::kNotReady,
                   "this replica has not synchronized with the partition's other owners yet",
                   "retry on another node");
+}
+
+ClientError disk_full(const char* message, const char* hint) {
+  return replica_failure(ErrorCode::kDiskFull, message, hint);
 }
 
 ClientError idempotency_not_ready() {
@@ -30,14 +44,14 @@ ClientError idempotency_not_ready() {
 }
 
 ClientError clock_ahead() {
-  return rejected(ErrorCode::kNotReady,
-                  "the owner's clock is too far ahead of the other nodes' clocks",
-                  "correct the clock on that node");
+  return replica_failure(ErrorCode::kNotReady,
+                         "the owner's clock is too far ahead of the other nodes' clocks",
+                         "correct the clock on that node");
 }
 
 ClientError disk_stalled() {
-  return rejected(ErrorCode::kUnavailable, "a replica's disk is stalled",
-                  "retry; /readyz identifies the affected node");
+  return replica_failure(ErrorCode::kUnavailable, "a replica's disk is stalled",
+                         "retry; /readyz identifies the affected node");
 }
 
 void reject_without_vnode(const KeyMutation& mutation, NodeNumber self,
@@ -68,6 +82,11 @@ void reject_without_vnode(const KeyPush& push, NodeNumber self, std::vector<Enve
   ack.source = self;
   ack.is_rejected = true;
   outbox.push_back(to_coordinator(self, push, ack));
+}
+
+void reject_without_vnode(const HomeProbe& probe, NodeNumber, std::vector<Envelope>& outbox) {
+  outbox.push_back(Envelope{ActorId{ActorKind::kVnode, 0, probe.placement},
+                            HomeStatus{.placement = probe.placement, .id = probe.id}, probe.from});
 }
 
 }  // namespace vordb::vnode

@@ -26,6 +26,7 @@ ClientError not_synced();             // the vnode is new and has too little dat
 ClientError idempotency_not_ready();  // a previous owner may have handled the idempotency key
 ClientError clock_ahead();
 ClientError disk_stalled();
+ClientError disk_full(const char* message, const char* hint);
 
 // Rejects a request for a partition for which this node has no vnode, without creating one. Such
 // requests come from peers with a different configuration.
@@ -34,5 +35,7 @@ void reject_without_vnode(const KeyMutation& mutation, NodeNumber self,
 void reject_without_vnode(const KeyRead& read, NodeNumber self, std::vector<Envelope>& outbox);
 void reject_without_vnode(const KeyList& list, NodeNumber self, std::vector<Envelope>& outbox);
 void reject_without_vnode(const KeyPush& push, NodeNumber self, std::vector<Envelope>& outbox);
+// A node without a vnode has no mutations that the home could lack, and reports that.
+void reject_without_vnode(const HomeProbe& probe, NodeNumber self, std::vector<Envelope>& outbox);
 
 }  // namespace vordb::vnode

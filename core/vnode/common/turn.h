@@ -38,6 +38,14 @@ struct Turn {
   bool is_disk_stalled = false;  // the disk is unresponsive, so requests are rejected
   std::span<const NodeNumber> blocked_peers = {};    // peers that are up but cannot store data
   std::span<const NodeNumber> suspected_peers = {};  // peers not expected to respond
+  std::span<const NodeNumber> offline_peers = {};    // peers that would not receive a message
+  bool is_stopping = false;                          // the process is about to exit
+  // At a later monotonic time, the shard has been paused since its last tick.
+  uint64_t paused_after_us = UINT64_MAX;
+
+  bool is_available(NodeNumber peer) const {
+    return !contains(suspected_peers, peer) && !contains(offline_peers, peer);
+  }
 };
 
 // The interval between calls of Vnode::poll().

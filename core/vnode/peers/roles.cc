@@ -13,6 +13,8 @@ Roles compute_roles(const Configuration& configuration, PlacementId placement, N
   const auto next = configuration.next_owners(placement);
   roles.owners.assign(owners.begin(), owners.end());
   roles.next_owners.assign(next.begin(), next.end());
+  roles.home = configuration.home(placement);
+  roles.has_database = configuration.has_database(placement.n);
   roles.is_idempotency_owner = configuration.idempotency_owner(placement) == self;
   roles.idempotency_owner_since = partition.idempotency_owner_since;
   roles.is_owner = contains(roles.owners, self);

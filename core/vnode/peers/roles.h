@@ -26,6 +26,8 @@ struct Roles {
   // The receivers plus the former owners that are still handing off: all other nodes that may have
   // data that this vnode lacks. Garbage collection waits for them.
   std::vector<NodeNumber> peers;
+  Home home;                             // the owner that orders Redis commands
+  bool has_database = false;             // the placement has a Redis database that is in use
   bool is_idempotency_owner = false;     // this node deduplicates requests by idempotency key (D17)
   uint64_t idempotency_owner_since = 0;  // epoch at which that role last moved to another node
   bool is_owner = false;                 // this node is in `owners`
@@ -35,8 +37,8 @@ struct Roles {
   bool is_serving() const { return is_owner || is_pending_owner; }
   bool operator==(const Roles&) const = default;
   VORDB_FIELDS(Roles, epoch, partition_version, move_epoch, owners, next_owners, receivers, peers,
-               is_idempotency_owner, idempotency_owner_since, is_owner, is_pending_owner,
-               is_draining)
+               home, has_database, is_idempotency_owner, idempotency_owner_since, is_owner,
+               is_pending_owner, is_draining)
 };
 
 // Computes the roles as seen by the node `self`.

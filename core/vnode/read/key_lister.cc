@@ -20,20 +20,23 @@ bool has_reached_work_limit(const ListTask& task, const VnodeKnobs& knobs) {
 
 }  // namespace
 
+std::optional<ClientError> KeyLister::admission_error(const KeyList& list) {
+  if (vnode.is_erased()) return not_owner();
+  if (vnode.is_corrupt()) return corrupt_partition();
+  if (turn.is_disk_stalled) return disk_stalled();
+  if (auto error = home_.check(list.home_role, list.partition_version)) return error;
+  // A listing queries only one owner. An owner that is not synced would omit keys that all others
+  // have.
+  if (!vnode.status.is_activated || !vnode.status.can_serve_reads ||
+      turn.configuration.is_future_bucket(list.bucket))
+    return not_synced();
+  return std::nullopt;
+}
+
 void KeyLister::begin(KeyList list) {
-  // A listing queries only one owner. An owner that is not synced, or has dropped its data, would
-  // omit keys that all others have.
-  if (vnode.is_erased() || !vnode.status.is_activated || !vnode.status.can_serve_reads ||
-      turn.is_disk_stalled) {
-    KeyListReply reply;
-    reply.op = list.op;
-    reply.error = vnode.is_erased()      ? not_owner()
-                  : turn.is_disk_stalled ? disk_stalled()
-                                         : not_synced();
-    return reply_to(list, std::move(reply));
-  }
-  if (turn.configuration.is_future_bucket(list.bucket))
-    return reply_to(list, KeyListReply{.op = list.op, .error = not_synced()});
+  if (std::optional<ClientError> error = admission_error(list))
+    return reply_to(list, KeyListReply{.op = list.op, .error = std::move(error)});
+  home_.record_execution(list.home_role, /*key_hash=*/0);
   // Expiry is evaluated at the vnode's time, which is at least the coordinator's.
   vnode.time.observe_read(list.now_ms, turn.env.clock.now());
   list.now_ms = vnode.time.last().ms();

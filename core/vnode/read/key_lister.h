@@ -5,19 +5,22 @@
 #pragma once
 
 #include "core/vnode/common/component.h"
+#include "core/vnode/home/home_barrier.h"
 #include "core/vnode/read/read_state.h"
 
 namespace vordb::vnode {
 
 class KeyLister : Component {
  public:
-  KeyLister(const Component& component, ReadState& state) : Component(component), state_(state) {}
+  KeyLister(const Component& component, ReadState& state, const HomeBarrier& home)
+      : Component(component), state_(state), home_(home) {}
 
   void begin(KeyList list);
   // Continues the listing that has waited for the disk operation `op`.
   void resume(OpId op, ReadResult& result) { scan(state_.listings_.unpark(op), &result); }
 
  private:
+  std::optional<ClientError> admission_error(const KeyList& list);
   void scan(ListTask task, ReadResult* read_result);
   // Processes one entry, and moves the scan to the next key once the result for this one is known.
   void list_entry(ListTask& task, const types::DataType& type, const EntryName& name,
@@ -26,6 +29,7 @@ class KeyLister : Component {
   void end_key(ListTask& task, const types::DataType& type) const;
 
   ReadState& state_;
+  HomeBarrier home_;
 };
 
 }  // namespace vordb::vnode

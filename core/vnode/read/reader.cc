@@ -101,8 +101,10 @@ bool Reader::try_admit(KeyRead& read, bool may_wait) {
     return reject(std::nullopt);
   if (vnode.is_corrupt()) return reject(corrupt_partition());
   if (turn.is_disk_stalled) return reject(disk_stalled());
+  if (auto error = home_.check(read.home_role, read.partition_version)) return reject(error);
   if (!vnode.status.is_activated || (read.single_replica && !vnode.status.can_serve_reads))
     return reject(not_synced());
+  home_.record_execution(read.home_role, read.key_hash);
   const CausalToken* seen = read.causal_context.get();
   if (!seen || seen->placement != vnode.id ||
       vnode.durable.token(vnode.id)->decoded.past.covers(seen->past))
@@ -130,7 +132,7 @@ std::optional<CachedKey> Reader::find_cached(const CachedRead& read) {
   if (read.now_ms != 0) vnode.time.observe_read(read.now_ms, turn.env.clock.now());
   if (read.partition_version != vnode.roles.partition_version || !vnode.roles.is_serving() ||
       vnode.is_erased() || vnode.is_corrupt() || !vnode.status.is_activated ||
-      !vnode.status.can_serve_reads || is_stale_)
+      !vnode.status.can_serve_reads || (read.needs_home ? !home_.is_ready() : is_stale_))
     return std::nullopt;
   const KeyState* state = turn.cache.peek(read.key_hash, read.bucket, read.key);
   if (!state || turn.env.buggify(VnodeFaultPoint::kBypassCacheOnRead)) return std::nullopt;

@@ -18,6 +18,7 @@
 
 #include "core/api/cached_read.h"
 #include "core/vnode/common/component.h"
+#include "core/vnode/home/home_barrier.h"
 #include "core/vnode/read/read_state.h"
 
 namespace vordb::vnode {
@@ -25,8 +26,8 @@ namespace vordb::vnode {
 class Reader : Component {
  public:
   // `is_stale` means that this owner may lack many writes (D18).
-  Reader(const Component& component, ReadState& state, bool is_stale)
-      : Component(component), state_(state), is_stale_(is_stale) {}
+  Reader(const Component& component, ReadState& state, const HomeBarrier& home, bool is_stale)
+      : Component(component), state_(state), home_(home), is_stale_(is_stale) {}
 
   void begin(KeyRead&& key_read) { read({std::move(key_read)}, {.may_wait = true}); }
   // Restarts a read that had to wait until the writes in its causal token were durable.
@@ -90,6 +91,7 @@ class Reader : Component {
   bool needs_durable_hlc(const KeyState& state, uint64_t now_ms) const;
 
   ReadState& state_;
+  HomeBarrier home_;
   bool is_stale_;
 };
 

@@ -159,7 +159,8 @@ TEST_CASE("peer bytes: a delta may reference dots that its receiver has issued")
   const uint64_t violations = harness.violations(1);
   deliver_changed(harness, pb::PeerMessage::kDelta, [](pb::PeerMessage& m, const crdt::Dot& dot) {
     own_row(m.mutable_delta()->mutable_base())->set_base(1);
-    CHECK(dot.replica == crdt::ReplicaId{1, 16, dot.replica.generation});  // the row is node 1's
+    CHECK(dot.replica ==
+          crdt::ReplicaId{1, kFirstEpoch, dot.replica.generation});  // the row is node 1's
   });
   CHECK(harness.violations(1) == violations);
   CHECK(harness.value(1, "theirs") == "b");

@@ -34,7 +34,9 @@ struct Waiter {
   crdt::Dot dot;
   std::string causal_token;  // lets the client's later requests observe this mutation
   std::string result = {};   // the data type's response to the client (types::Edit::result)
-  VORDB_FIELDS(Waiter, op, from, shard, partition_version, timestamp_ms, dot, causal_token, result)
+  std::vector<std::string> unconfirmed_subkeys = {};  // see KeyMutationReply
+  VORDB_FIELDS(Waiter, op, from, shard, partition_version, timestamp_ms, dot, causal_token, result,
+               unconfirmed_subkeys)
 };
 // A coordinator waiting for data sent by another owner (`source`) to become durable locally.
 struct AckWaiter {
@@ -105,6 +107,7 @@ struct CommitGroup {
   std::vector<KeyTask> suspended_tasks;  // multi-step tasks that resume once this batch is durable
   std::vector<KeyTask> next_tasks;       // new tasks that start once this batch is durable
   std::vector<std::string> deferred_messages;  // encoded peer messages that wait for a spill
+  std::vector<HomeProbe> home_probes;          // answered once this batch is durable
   std::vector<Delta> deltas;
   std::vector<KeyedResult> stored_results;  // results of requests with idempotency keys
   std::vector<LoggedKey> logged_keys;
@@ -122,8 +125,8 @@ struct CommitGroup {
   bool record_changed = false;         // the batch must include the vnode's state record
   VORDB_FIELDS(CommitGroup, op, batch, dots, unlogged_dots, journaled_dots, sealed_bases,
                snapshot_clock, changes, waiters, acks, delayed_replies, deferred_reads,
-               suspended_tasks, next_tasks, deferred_messages, deltas, stored_results, logged_keys,
-               status, unstripped_contexts, lowest_hlc, highest_hlc, hlc_upper_bound,
+               suspended_tasks, next_tasks, deferred_messages, home_probes, deltas, stored_results,
+               logged_keys, status, unstripped_contexts, lowest_hlc, highest_hlc, hlc_upper_bound,
                expanded_bytes, resumes_scans, stores_clock, is_spill, erases_vnode, record_changed)
 };
 

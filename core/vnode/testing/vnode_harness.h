@@ -29,9 +29,9 @@ namespace vordb::sim {
 class VnodeHarness {
  public:
   // Predefined buckets with a TTL of kTtlMs.
-  static constexpr BucketId kTtlRegister = 20;
-  static constexpr BucketId kTtlSet = 21;
-  static constexpr BucketId kTtlCounter = 22;
+  static constexpr BucketId kTtlRegister = kFirstEpoch + 4;
+  static constexpr BucketId kTtlSet = kTtlRegister + 1;
+  static constexpr BucketId kTtlCounter = kTtlRegister + 2;
   static constexpr uint64_t kTtlMs = 60'000;
 
   struct Packet {

@@ -94,6 +94,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
     KeyLoader::discard(task);  // the next task must not reuse entries with uncommitted changes
     return reject(mutate, *std::move(edit.error));
   }
+  if (!mutate.resume_after_subkey) home_.record_execution(mutation.home_role, mutation.key_hash);
   if (edit.highest_hlc != Hlc{}) vnode.time.observe(edit.highest_hlc, turn.env.clock.now());
   if (!edit.result.empty()) mutate.result = std::move(edit.result);
   if (edit.expanded_bytes != 0) {
@@ -118,7 +119,8 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
 
   // 5. Acknowledge it once the batch is durable. That holds for a no-op too: the state that it
   // observed and its timestamp may not be durable yet.
-  if (is_last_step) acknowledge(task, has_effect ? stamp.dot : Dot{}, hlc);
+  if (is_last_step)
+    acknowledge(task, has_effect ? stamp.dot : Dot{}, hlc, std::move(edit.unconfirmed_subkeys));
 
   // 6. Replicate it once the batch is durable. It must not arrive before a purge of its key (D12),
   // and an acknowledgement of its last step must imply the earlier ones.
@@ -169,22 +171,23 @@ bool Writer::try_admit(KeyTask& task) {
   return true;
 }
 
-std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation) const {
+std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation) {
   // Epoch 0 means that the vnode has no configuration yet.
   if (vnode.roles.epoch == 0 || !vnode.roles.is_owner || vnode.is_erased()) return not_owner();
   if (vnode.is_corrupt()) return corrupt_partition();
-  if (!vnode.status.is_activated) return not_synced();
   if (turn.is_clock_ahead) return clock_ahead();
   if (turn.is_disk_stalled) return disk_stalled();
+  if (auto error = home_.check(mutation.home_role, mutation.partition_version)) return error;
+  if (!vnode.status.is_activated) return not_synced();
   const FreeSpace space = turn.env.disk.free_space();
   if (space == FreeSpace::kLow &&
       types::data_type(row_of(mutation.operation).type).adds_data(mutation)) {
-    return rejected(ErrorCode::kDiskFull, "free disk space is below min_free_mb",
-                    "free up disk space; reads, removals and deletions still work");
+    return disk_full("free disk space is below min_free_mb",
+                     "free up disk space; reads, removals and deletions still work");
   }
   if (space == FreeSpace::kCritical) {
-    return rejected(ErrorCode::kDiskFull, "free disk space is below half of min_free_mb",
-                    "free up disk space; reads and bucket deletions still work");
+    return disk_full("free disk space is below half of min_free_mb",
+                     "free up disk space; reads and bucket deletions still work");
   }
   const CausalToken* seen = mutation.causal_context.get();
   // A causal token constrains only the placement that issued it.
@@ -237,8 +240,7 @@ void Writer::plan(KeyTask& task, const Bucket* bucket) {
   }
 }
 
-std::optional<ClientError> Writer::execution_error(const KeyTask& task,
-                                                   const Bucket* bucket) const {
+std::optional<ClientError> Writer::execution_error(const KeyTask& task, const Bucket* bucket) {
   const MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& mutation = mutate.mutation;
   if (!bucket && turn.configuration.is_future_bucket(task.bucket))
@@ -257,7 +259,9 @@ std::optional<ClientError> Writer::execution_error(const KeyTask& task,
   if (!mutation.request_token.empty() &&
       (!vnode.has_all_results() || mutation.partition_version > vnode.roles.partition_version))
     return idempotency_not_ready();
-  return std::nullopt;
+  // The home may have changed while the mutation was waiting. A deletion that has begun continues.
+  if (mutate.resume_after_subkey) return std::nullopt;
+  return home_.check(mutation.home_role, mutation.partition_version);
 }
 
 // D19: whether the mutation could miss data that it must remove, or the key's latest TTL.
@@ -333,11 +337,13 @@ TaskStatus Writer::wait_for_commit(KeyTask& task) {
 
 // ---- replies
 
-void Writer::acknowledge(KeyTask& task, const Dot& dot, Hlc hlc) {
+void Writer::acknowledge(KeyTask& task, const Dot& dot, Hlc hlc,
+                         std::vector<std::string> unconfirmed_subkeys) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& m = mutate.mutation;
   open_group().waiters.push_back(Waiter{m.op, m.from, m.shard, m.partition_version, hlc.ms(), dot,
-                                        make_reply_token(task, hlc), std::move(mutate.result)});
+                                        make_reply_token(task, hlc), std::move(mutate.result),
+                                        std::move(unconfirmed_subkeys)});
 }
 
 // The client's new causal token covers the token it sent and its own mutation. The reply reveals
@@ -398,7 +404,12 @@ TaskStatus Writer::request_read(KeyMutation&& mutation) {
 TaskStatus Writer::reject(const MutateTask& mutate, ClientError error) {
   if (!mutate.dots.empty() && !mutate.is_purging && !mutate.is_purged)
     error.outcome = Outcome::kUnknown;
-  reply_to(mutate.mutation, KeyMutationReply{mutate.mutation.op, std::move(error)});
+  const KeyMutation& mutation = mutate.mutation;
+  KeyMutationReply reply{mutation.op, std::move(error)};
+  // A local coordinator gets a Redis command back, to wait for the home or to fall back (H3).
+  if (mutation.home_role != HomeRole::kNone && mutation.from == 0 && !vnode.is_sole_owner())
+    reply.mutation = Box<KeyMutation>(KeyMutation(mutation));
+  reply_to(mutation, std::move(reply));
   return TaskStatus::kFinished;
 }
 
@@ -410,6 +421,7 @@ void Writer::send_reply(Waiter&& waiter) {
   reply.timestamp_ms = waiter.timestamp_ms;
   reply.context = std::move(waiter.causal_token);
   reply.result = std::move(waiter.result);
+  reply.unconfirmed_subkeys = std::move(waiter.unconfirmed_subkeys);
   reply.dot = waiter.dot;
   reply.has_version_changed =
       waiter.partition_version != vnode.roles.partition_version || !vnode.roles.is_serving();

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "core/vnode/common/component.h"
+#include "core/vnode/home/home_barrier.h"
 #include "core/vnode/write/request_tracker.h"
 
 namespace vordb::vnode {
@@ -31,8 +32,8 @@ class WriteState {
 class Writer : Component {
  public:
   // `is_stale` means that this owner may lack many writes (D18).
-  Writer(const Component& component, WriteState& state, bool is_stale)
-      : Component(component), state_(state), is_stale_(is_stale) {}
+  Writer(const Component& component, WriteState& state, const HomeBarrier& home, bool is_stale)
+      : Component(component), state_(state), home_(home), is_stale_(is_stale) {}
 
   static KeyTask make_task(KeyMutation&& mutation);
   // Runs a task from make_task() until it ends or has to wait. A waiting task is passed in again.
@@ -44,7 +45,7 @@ class Writer : Component {
   // ---- admission
   // Returns whether the mutation proceeds. Otherwise it has been rejected or was a duplicate.
   bool try_admit(KeyTask& task);
-  std::optional<ClientError> admission_error(const KeyMutation& mutation) const;
+  std::optional<ClientError> admission_error(const KeyMutation& mutation);
 
   // ---- loading and checking
   bool has_timed_out(const MutateTask& mutate) const;
@@ -52,7 +53,7 @@ class Writer : Component {
   void plan(KeyTask& task, const Bucket* bucket);
   // Returns the reason, if any, for which the loaded mutation cannot be applied. `bucket` is null
   // if it does not exist.
-  std::optional<ClientError> execution_error(const KeyTask& task, const Bucket* bucket) const;
+  std::optional<ClientError> execution_error(const KeyTask& task, const Bucket* bucket);
   bool may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
                        const crdt::Entry* expired_meta) const;
 
@@ -63,13 +64,15 @@ class Writer : Component {
 
   // ---- replies
   // Queues the reply until the open commit group is durable. `dot` is empty for a no-op.
-  void acknowledge(KeyTask& task, const crdt::Dot& dot, Hlc hlc);
+  void acknowledge(KeyTask& task, const crdt::Dot& dot, Hlc hlc,
+                   std::vector<std::string> unconfirmed_subkeys = {});
   std::string make_reply_token(const KeyTask& task, Hlc hlc) const;
   TaskStatus repeat_result(KeyTask& task);
   TaskStatus request_read(KeyMutation&& mutation);
   TaskStatus reject(const MutateTask& mutate, ClientError error);
 
   WriteState& state_;
+  HomeBarrier home_;
   bool is_stale_;
 };
 

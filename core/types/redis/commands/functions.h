@@ -34,8 +34,8 @@ Procedure scan, keys, randomkey, dbsize, flush, select;
 // transaction_procedures.cc
 Procedure multi, exec, discard;
 // connection_procedures.cc
-Procedure ping, echo, hello, auth, quit, reset, client_id, client_setname, client_getname,
-    client_setinfo, client_list, client_no_evict;
+Procedure ping, echo, hello, auth, quit, reset, read_mode, client_id, client_setname,
+    client_getname, client_setinfo, client_list, client_no_evict;
 // server_procedures.cc
 Procedure time, info, role, wait, config_get, config_set, reply_ok, help, command_info,
     command_count, command_docs, command_list, command_getkeys;

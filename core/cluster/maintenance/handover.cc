@@ -1,0 +1,113 @@
+#include "core/cluster/maintenance/handover.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/cluster/config/homes.h"
+#include "core/cluster/join/join_driver.h"
+#include "core/cluster/liveness/liveness.h"
+
+namespace vordb::cluster {
+
+namespace {
+
+constexpr uint64_t kHandoverTimeoutUs = 3'000'000;
+
+// Whether the reports reflect the configuration, and whether the node is stopping.
+bool are_current(std::span<const ShardReport> reports, const Context& ctx) {
+  return std::all_of(reports.begin(), reports.end(), [&](const ShardReport& report) {
+    return report.epoch == ctx.config().epoch && report.is_stopping == ctx.node.is_stopping();
+  });
+}
+
+bool any_report(std::span<const ShardReport> reports, bool ShardReport::*flag) {
+  return std::any_of(reports.begin(), reports.end(),
+                     [&](const ShardReport& report) { return report.*flag; });
+}
+
+ConfigOperation home_operation(ConfigOperation::Kind kind, std::span<const ShardReport> reports,
+                               const Context& ctx) {
+  ConfigOperation operation;
+  operation.kind = kind;
+  operation.node = ctx.self();
+  for (const ShardReport& report : reports) {
+    operation.home_moves.insert(operation.home_moves.end(), report.home_moves.begin(),
+                                report.home_moves.end());
+  }
+  return operation;
+}
+
+// Whether `predicate` holds for the last health report of any available member.
+template <typename Predicate>
+bool any_available_member(const Context& ctx, Predicate&& predicate) {
+  const FailureDetector& detector = ctx.liveness.detector();
+  return std::any_of(
+      ctx.config().members.begin(), ctx.config().members.end(), [&](const Member& member) {
+        return ctx.node.is_peer(member) && detector.peer_health().is_available(member.node) &&
+               predicate(detector.health_of(member.node));
+      });
+}
+
+}  // namespace
+
+void Handover::begin_stop(const Requester& requester, Context& ctx) {
+  if (ctx.node.is_stopping() || !ctx.node.is_member() || !ctx.config().has_database() ||
+      !ctx.config().has_other_members(ctx.self()) || ctx.join.is_joining() ||
+      ctx.node.restricted(ctx.service()) != ServiceLevel::kNormal)
+    return respond(requester, std::nullopt, ctx);
+  stop_ = Stop{requester, ctx.now_us() + kHandoverTimeoutUs};
+  ctx.node.set_stopping();
+  ctx.notify_shards(NodeStopping{});
+}
+
+void Handover::advance(std::span<const ShardReport> reports, Context& ctx) {
+  if (stop_) return advance_stop(reports, ctx);
+  if (ctx.node.is_stopping() || !ctx.node.is_member() || ctx.join.is_joining() ||
+      ctx.node.restricted(ctx.service()) != ServiceLevel::kNormal || !are_current(reports, ctx))
+    return;
+  // A node that suspects this one would fall back as soon as this one is a home.
+  if (any_available_member(ctx, [&](const HealthReport& report) {
+        return !report.is_known || contains(report.unresponsive_nodes, ctx.self()) ||
+               contains(report.offline_nodes, ctx.self());
+      }))
+    return;
+  using Kind = ConfigOperation::Kind;
+  if (ctx.config().is_stopping(ctx.self())) {
+    if (!any_report(reports, &ShardReport::is_catching_up))
+      ctx.config_log.submit_internal(home_operation(Kind::kResume, {}, ctx), ctx);
+    return;
+  }
+  ConfigOperation claims = home_operation(Kind::kClaimHomes, reports, ctx);
+  if (!claims.home_moves.empty() && ctx.node.has_status(MemberStatus::kUp) &&
+      !ctx.liveness.own_health().is_slow)
+    ctx.config_log.submit_internal(std::move(claims), ctx);
+}
+
+void Handover::advance_stop(std::span<const ShardReport> reports, Context& ctx) {
+  if (!ctx.node.is_member()) return finish_stop(nullptr, ctx);
+  if (are_current(reports, ctx)) {
+    ConfigOperation operation = home_operation(ConfigOperation::Kind::kStop, reports, ctx);
+    if (!ctx.config().is_stopping(ctx.self()) || !operation.home_moves.empty()) {
+      ctx.config_log.submit_internal(std::move(operation), ctx);
+    } else if (!any_report(reports, &ShardReport::awaits_handover) &&
+               ctx.liveness.is_epoch_in_use(ctx.config().epoch, ctx)) {
+      // No coordinator sends further commands to this node.
+      return finish_stop(nullptr, ctx);
+    }
+  }
+  if (!any_available_member(ctx, [](const HealthReport& report) { return !report.is_stopping; })) {
+    finish_stop("all other members are unreachable or stopping", ctx);
+  } else if (!ctx.config().is_stopping(ctx.self()) && !ctx.liveness.has_majority(ctx)) {
+    finish_stop("no majority of the members is reachable", ctx);
+  } else if (ctx.now_us() >= stop_->deadline_us) {
+    finish_stop("the other members did not take over within 3 s", ctx);
+  }
+}
+
+void Handover::finish_stop(const char* failure, Context& ctx) {
+  std::optional<ClientError> error;
+  if (failure) error = ClientError{ErrorCode::kUnavailable, Outcome::kUnknown, failure, ""};
+  respond(std::exchange(stop_, std::nullopt)->requester, std::move(error), ctx);
+}
+
+}  // namespace vordb::cluster

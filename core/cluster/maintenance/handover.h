@@ -1,0 +1,41 @@
+// Moves home replicas away from this node before it shuts down, and back after it has restarted
+// (H5). A home is the owner that orders the Redis commands of a placement. The shards propose the
+// moves in their reports, and this feature turns them into configuration changes.
+// Labels such as H5 refer to rules in docs/internals/homes.md.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+
+#include "core/api/messages.h"
+#include "core/base/fields.h"
+#include "core/cluster/consensus/config_log.h"
+#include "core/cluster/node/context.h"
+
+namespace vordb::cluster {
+
+class Handover {
+ public:
+  // Handles ClusterChange::Kind::kStop. The response reports an error if the process must exit
+  // while other nodes still depend on it.
+  void begin_stop(const Requester& requester, Context& ctx);
+  // Takes the next step of a stop, or else clears the mark of an earlier stop and claims homes.
+  // `reports` holds the latest report of each shard.
+  void advance(std::span<const ShardReport> reports, Context& ctx);
+
+ private:
+  struct Stop {
+    Requester requester;
+    uint64_t deadline_us = 0;
+    VORDB_FIELDS(Stop, requester, deadline_us)
+  };
+
+  void advance_stop(std::span<const ShardReport> reports, Context& ctx);
+  void finish_stop(const char* failure, Context& ctx);
+
+  std::optional<Stop> stop_;  // set until the response is sent
+  VORDB_FIELDS(Handover, stop_)
+};
+
+}  // namespace vordb::cluster

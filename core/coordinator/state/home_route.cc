@@ -1,0 +1,63 @@
+#include "core/coordinator/state/home_route.h"
+
+#include <climits>
+
+namespace vordb::coordinator {
+
+namespace {
+
+// The penalties of an owner; the lowest total wins. The home needs no penalty to be preferred.
+constexpr int kNotHomePenalty = 1;
+constexpr int kStoppingPenalty = 2;
+constexpr int kStaleOwnerPenalty = 4;
+constexpr int kSuspectedOwnerPenalty = 8;
+
+}  // namespace
+
+NodeNumber HomeRoute::choose(const OwnerSets& sets, PlacementId placement, const Turn& turn) {
+  const NodeNumber home = turn.configuration.home(placement).node;
+  executor_ = 0;
+  int lowest = INT_MAX;
+  for (const NodeNumber node : sets.nodes) {
+    const OwnerMask bit = sets.bit(node) & sets.owners & sets.members & ~failed_ & ~late_;
+    // A request to an offline node would be lost, and its outcome unknown.
+    if (bit == 0 || turn.peers.is_offline(node)) continue;
+    int penalty = 0;
+    if (node != home)
+      penalty = turn.configuration.is_stopping(node) ? kStoppingPenalty : kNotHomePenalty;
+    if ((bit & stale_) != 0) penalty += kStaleOwnerPenalty;
+    if (turn.peers.is_suspected(node)) penalty += kSuspectedOwnerPenalty;
+    if (penalty >= lowest) continue;
+    executor_ = node;
+    lowest = penalty;
+    if (penalty == 0) break;
+  }
+  if (executor_ == 0) {
+    reset();
+  } else if ((sets.bit(executor_) & stale_) != 0) {
+    role_ = HomeRole::kLastResort;
+  } else {
+    role_ = executor_ == home ? HomeRole::kHome : HomeRole::kFallback;
+  }
+  return executor_;
+}
+
+bool HomeRoute::record_rejection(const OwnerSets& sets, NodeNumber node, const ClientError& error) {
+  const OwnerMask bit = sets.bit(node);
+  if (error.problem == ReplicaProblem::kNone || bit == 0) return false;
+  OwnerMask& known = error.problem == ReplicaProblem::kFailed ? failed_ : stale_;
+  const bool is_new = (known & bit) == 0;
+  known |= bit;
+  return is_new;
+}
+
+void HomeRoute::abandon_executor(const OwnerSets& sets, const Turn& turn) {
+  if (late_ != 0) return;
+  for (const NodeNumber node : sets.nodes) {
+    if (node != executor_ && (sets.bit(node) & sets.owners & sets.members & ~failed_) != 0 &&
+        turn.peers.is_available(node))
+      late_ = sets.bit(executor_);
+  }
+}
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,89 @@
+#include "core/shard/home_report.h"
+
+#include <algorithm>
+#include <map>
+
+#include "core/base/sort_unique.h"
+#include "core/cluster/config/homes.h"
+
+namespace vordb {
+
+namespace {
+
+using HomeCounts = std::map<NodeNumber, size_t>;
+
+// Returns the owner that takes over from a stopping home, or 0 if none can. Among equally suitable
+// owners, it is the one that has received the fewest homes.
+NodeNumber choose_next_home(const vnode::Vnode& vnode, const vnode::Turn& turn,
+                            HomeCounts& received) {
+  NodeNumber best = 0;
+  const auto rank = [&](NodeNumber node) {
+    return std::pair(turn.configuration.member(node)->status != MemberStatus::kUp, received[node]);
+  };
+  for (const NodeNumber owner : vnode.roles().owners) {
+    const vnode::PeerView* view = vnode.state().peers.find(owner);
+    if (!view || !view->is_complete || !turn.is_available(owner) ||
+        turn.configuration.is_stopping(owner))
+      continue;
+    if (best == 0 || rank(owner) < rank(best)) best = owner;
+  }
+  ++received[best];
+  return best;
+}
+
+// A stopping node cannot wait for nodes that have failed.
+bool awaits_handover(const vnode::Vnode& vnode, const vnode::Turn& turn) {
+  const vnode::Roles& roles = vnode.roles();
+  if (roles.home.node != vnode.self().node) {
+    return roles.home.node != 0 && turn.is_available(roles.home.node) &&
+           !vnode.features().home.is_released(roles.home);
+  }
+  return std::any_of(roles.owners.begin(), roles.owners.end(), [&](NodeNumber owner) {
+    return contains(roles.peers, owner) && turn.is_available(owner);
+  });
+}
+
+// The ring spreads the first owners evenly, so homes return to them.
+bool should_claim(const vnode::Vnode& vnode, const vnode::Turn& turn) {
+  const vnode::Roles& roles = vnode.roles();
+  const auto position = [&](NodeNumber node) {
+    return std::find(roles.owners.begin(), roles.owners.end(), node);
+  };
+  const vnode::ReplicaStatus& status = vnode.state().durable.status;
+  return position(vnode.self().node) < position(roles.home.node) && roles.move_epoch == 0 &&
+         status.is_complete && status.can_serve_reads && !vnode.is_catching_up() &&
+         cluster::allows_claim(turn.configuration, vnode.id()) &&
+         std::all_of(roles.peers.begin(), roles.peers.end(), [&](NodeNumber peer) {
+           return turn.is_available(peer) && vnode.state().peers.find(peer);
+         });
+}
+
+}  // namespace
+
+void add_homes(const VnodeSet& vnodes, const vnode::Turn& turn, ShardReport& report) {
+  report.is_stopping = turn.is_stopping;
+  const bool is_healthy = !turn.is_clock_ahead && !turn.is_disk_stalled && !report.has_corruption;
+  HomeCounts received;
+  vnodes.for_each([&](const vnode::Vnode& vnode) {
+    for (const BucketId bucket : vnode.state().status.buckets) {
+      if (turn.configuration.unopened_databases.contains(bucket))
+        report.written_databases.push_back(bucket);
+    }
+    const vnode::Roles& roles = vnode.roles();
+    if (!roles.has_database || roles.peers.empty() || vnode.state().is_erased() ||
+        vnode.is_corrupt() || !(roles.is_serving() || roles.is_draining))
+      return;
+    report.is_catching_up |= vnode.is_catching_up() || vnode.awaits_peers(turn.suspected_peers);
+    NodeNumber to = 0;
+    if (!turn.is_stopping) {
+      if (is_healthy && should_claim(vnode, turn)) to = vnode.self().node;
+    } else {
+      report.awaits_handover |= awaits_handover(vnode, turn);
+      if (roles.home.node == vnode.self().node) to = choose_next_home(vnode, turn, received);
+    }
+    if (to != 0) report.home_moves.push_back({vnode.id(), roles.partition_version, to});
+  });
+  sort_unique(report.written_databases);
+}
+
+}  // namespace vordb

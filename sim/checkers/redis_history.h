@@ -1,0 +1,72 @@
+// Checks that the commands on one Redis key are linearizable: each appears to take effect at one
+// instant between its call and its reply, and the replies equal those of the sequential model.
+//
+// The search is that of Wing and Gong ("Testing and Verifying Concurrent Objects", 1993), with the
+// cache of visited states from Lowe ("Testing for Linearizability", 2017).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sim/checkers/findings.h"
+#include "sim/checkers/redis_model.h"
+
+namespace vordb::sim {
+
+class RedisHistory {
+ public:
+  // The most operations that one check can hold.
+  static constexpr size_t kMaxOperations = 32;
+
+  // The key is initially absent.
+  explicit RedisHistory(std::string key) : key_(std::move(key)) {}
+
+  const std::string& key() const { return key_; }
+  // The operations since the last check, and those that may still take effect.
+  size_t size() const { return operations_.size(); }
+  // The operations without a result, whether they are running or have an unknown outcome.
+  size_t open_operations() const;
+
+  // Records the call of one command or transaction, and returns its ID.
+  uint64_t begin(std::vector<RedisCommand> commands);
+  // Records the reply to the operation's last command, or nullopt if none has arrived.
+  void end(uint64_t id, const std::optional<RedisValue>& reply);
+
+  // Checks the operations so far, and forgets those that have ended. Until resume(), later
+  // operations are not checked. Does nothing more if the history is already excused.
+  void check_and_excuse(Findings& findings);
+  bool is_excused() const { return is_excused_; }
+  // Returns a transaction that reads the whole key, in the form of split_redis_commands().
+  std::string snapshot() const;
+  // Resumes the checks from the reply to snapshot(). Returns false if the transaction has failed.
+  bool resume(const RedisValue& reply);
+
+ private:
+  struct Operation {
+    std::vector<RedisCommand> commands;
+    uint64_t called_at = 0;
+    uint64_t returned_at =
+        UINT64_MAX;  // without a result: it may take effect at any time, or never
+    RedisValue reply = {};
+
+    bool has_result() const { return returned_at != UINT64_MAX; }
+  };
+  using Visited = std::set<std::pair<uint32_t, std::string>>;
+
+  // `done` has a bit for each operation that is already part of the order.
+  bool can_linearize(uint32_t done, const RedisModel& model, Visited& visited) const;
+  std::string describe() const;
+
+  std::string key_;
+  RedisModel initial_;
+  std::vector<Operation> operations_;  // in the order of their calls
+  uint64_t now_ = 0;                   // counts calls and replies
+  bool is_excused_ = false;
+};
+
+}  // namespace vordb::sim
