@@ -41,7 +41,8 @@ vordb_proto_library()
 vordb_version_library()
 
 vordb_library(vordb_core core EXCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
-  PUBLIC vordb_proto xxhash::xxhash sodium::sodium
+  PUBLIC vordb_proto xxhash::xxhash sodium::sodium lua_bitop::lua_bitop lua::lua OpenSSL::Crypto
+         nlohmann_json::nlohmann_json
          absl::btree absl::fixed_array absl::flat_hash_map absl::flat_hash_set absl::hash
          absl::inlined_vector absl::span absl::status absl::statusor absl::strings)
 target_include_directories(vordb_core SYSTEM PUBLIC "${VORDB_UTFCPP_INCLUDE}")
@@ -109,6 +110,7 @@ if(BUILD_TESTING)
 
   vordb_system_test(api_test)
   vordb_system_test(redis_test)
+  vordb_system_test(redis_cluster_test)
   vordb_system_test(redis_limits_test)
   vordb_system_test(redis_compatibility_test)
 

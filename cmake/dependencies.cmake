@@ -60,6 +60,9 @@ vordb_find_package(CLI11 libcli11-dev CONFIG)
 vordb_find_library(xxhash libxxhash-dev xxhash.h xxhash)
 vordb_find_library(hiredis libhiredis-dev hiredis/hiredis.h hiredis)
 vordb_find_library(sodium libsodium-dev sodium.h sodium)
+# The C++ build of Lua raises errors as exceptions. The shared bitop library would load the C build.
+vordb_find_library(lua liblua5.1-0-dev lua5.1/lua.hpp liblua5.1-c++.a)
+vordb_find_library(lua_bitop lua-bitop-dev lua5.1/lua-bitop.h liblua5.1-bitop.a)
 if(VORDB_ROCKSDB_ROOT)
   # The shared library names its own dependencies, which differ between builds.
   find_library(rocksdb_in_root NAMES rocksdb PATHS "${VORDB_ROCKSDB_ROOT}" PATH_SUFFIXES lib lib64
@@ -113,6 +116,8 @@ if(missing)
     "Install their development packages (on Debian: make deps), or add their location to "
     "CMAKE_PREFIX_PATH.")
 endif()
+
+target_link_libraries(lua_bitop::lua_bitop INTERFACE lua::lua)
 
 if(VORDB_STATIC_LIBS AND NOT VORDB_ROCKSDB_ROOT)
   target_link_libraries(rocksdb::rocksdb INTERFACE snappy z bz2 lz4 zstd)

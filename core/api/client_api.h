@@ -45,6 +45,8 @@ struct ClientRequest {
   bool all_replicas = false;     // get and list_keys: wait for every reachable replica
   bool is_resp3 = false;         // Redis: encode the replies in RESP3 instead of RESP2
   bool returns_data = false;     // Redis: the write also requires the permission `read`
+  bool runs_script = false;      // Redis: the write also requires the permission `script`
+  bool is_read_only = false;     // Redis: the write is a script that does not require `write`
   bool allows_stale = false;     // Redis: any replica may serve the read, not only the home
   bool replaces_bucket = false;  // create_bucket: first deletes a Redis bucket of this name
   std::string bucket;            // empty: the default bucket of the operation's type
@@ -63,8 +65,9 @@ struct ClientRequest {
   // For create_bucket. A replication_n or quorum of 0 selects the node's default.
   BucketConfig config;
   VORDB_FIELDS(ClientRequest, client, connection, user, operation, is_generic_get, all_replicas,
-               is_resp3, returns_data, allows_stale, replaces_bucket, bucket, key, value, elements,
-               amount, context, request_token, expires_at_ms, w, r, limit, after, config)
+               is_resp3, returns_data, runs_script, is_read_only, allows_stale, replaces_bucket,
+               bucket, key, value, elements, amount, context, request_token, expires_at_ms, w, r,
+               limit, after, config)
 };
 
 // The effect of a request, as far as it is known.

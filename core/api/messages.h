@@ -253,6 +253,34 @@ struct HomeStatus {
   VORDB_FIELDS(HomeStatus, from, placement, id, clock, hlc, ready_epoch)
 };
 
+// Coordinator -> shard 0 of another member: a Redis command that concerns no key
+// (core/coordinator/broadcaster.h).
+struct Broadcast {
+  NodeNumber from = 0;  // set by the receiver
+  uint16_t shard = 0;   // the sender's
+  uint64_t query = 0;   // the ID of a query; 0 for a publication
+  // ---- for a publication
+  uint64_t stream = 0;
+  uint64_t offset = 0;
+  uint64_t previous_age_us = 0;  // the time since the stream's previous publication
+  bool wants_ack = false;
+  bool follows_loss = false;  // set by the receiver: that previous publication has not arrived
+
+  std::string command = {};  // in RESP; empty if the message only reports the offset
+  VORDB_FIELDS(Broadcast, from, shard, query, stream, offset, previous_age_us, wants_ack,
+               follows_loss, command)
+};
+
+// The result of a query, or the acknowledgement of a stream up to `offset`.
+struct BroadcastReply {
+  NodeNumber from = 0;  // set by the receiver
+  uint64_t query = 0;
+  uint64_t stream = 0;
+  uint64_t offset = 0;
+  std::string result = {};
+  VORDB_FIELDS(BroadcastReply, from, query, stream, offset, result)
+};
+
 // Coordinator -> the key's shard on the same node: add the writes that a reply shows to the node
 // context (D19). The shard then returns this message to the coordinator.
 struct Observation {
@@ -398,19 +426,27 @@ struct ShardReport {
                written_databases)
 };
 
-using Message = std::variant<KeyMutation, KeyMutationReply, KeyRead, KeyReadReply, KeyList,
-                             KeyListReply, KeyPush, KeyAck, BucketChange, BucketChangeReply,
-                             ConfigurationChosen, ConfigurationInUse, PeerHealth, MemberEndpoints,
-                             ClockStatus, NodeRejoined, ServiceLevelChanged, ShardReport,
-                             Observation, HomeProbe, HomeStatus, NodeStopping, LinkChanged>;
+using Message =
+    std::variant<KeyMutation, KeyMutationReply, KeyRead, KeyReadReply, KeyList, KeyListReply,
+                 KeyPush, KeyAck, BucketChange, BucketChangeReply, ConfigurationChosen,
+                 ConfigurationInUse, PeerHealth, MemberEndpoints, ClockStatus, NodeRejoined,
+                 ServiceLevelChanged, ShardReport, Observation, HomeProbe, HomeStatus, NodeStopping,
+                 LinkChanged, Broadcast, BroadcastReply>;
 
 // A message and its destination. `node` 0 is this node. Only messages between coordinators and
-// vnodes, HomeProbe and HomeStatus may be addressed to another node.
+// vnodes, those of homes, and broadcasts may be addressed to another node.
 struct Envelope {
   ActorId to;
   Message message;
   NodeNumber node = 0;
   VORDB_FIELDS(Envelope, to, message, node)
 };
+
+// Returns the response to a query. Any shard of the node that has received the query forwards it.
+inline Envelope make_reply(const Broadcast& query, std::string result) {
+  return {{ActorKind::kCoordinator, query.shard, {}},
+          BroadcastReply{.query = query.query, .result = std::move(result)},
+          query.from};
+}
 
 }  // namespace vordb

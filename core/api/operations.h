@@ -43,6 +43,7 @@ enum class Operation : uint8_t {
   kRedisScan,
   kRedisOpen,  // creates the bucket of a numbered database before its first write
   kRedisFlush,
+  kRedisBroadcast,  // sends `value` to the other members; the session checks the permission
 };
 
 // Returns a copy of the rows of `kTable` whose bucket type is not `redis`.
@@ -122,6 +123,8 @@ inline constexpr OperationRow kOperationTable[] = {
     {Operation::kRedisScan, "redis_scan", Permission::kRead, false, false, BucketType::kRedis},
     {Operation::kRedisOpen, "redis_open", Permission::kWrite, false, true, BucketType::kRedis},
     {Operation::kRedisFlush, "redis_flush", Permission::kWrite, false, true, BucketType::kRedis},
+    {Operation::kRedisBroadcast, "redis_broadcast", Permission::kNone, false, false,
+     BucketType::kRedis},
 };
 inline constexpr int kOperationCount = int(std::size(kOperationTable));
 // The operations of HTTP and the binary protocol.

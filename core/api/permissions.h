@@ -13,18 +13,20 @@ enum class Permission : uint8_t {
   kBuckets,  // create and delete buckets
   kMonitor,  // read metrics, status and the settings of all buckets
   kAdmin,    // includes all others
+  kScript,   // run Lua scripts; does not include kRead or kWrite
 };
 
 // Returns the name used in grants.
 constexpr const char* to_string(Permission permission) {
-  constexpr const char* kNames[] = {"none", "read", "write", "buckets", "monitor", "admin"};
+  constexpr const char* kNames[] = {"none",    "read",  "write", "buckets",
+                                    "monitor", "admin", "script"};
   return kNames[uint8_t(permission)];
 }
 
 // Whether the permission is granted per bucket rather than for the whole cluster.
 constexpr bool is_bucket_scoped(Permission permission) {
   return permission == Permission::kRead || permission == Permission::kWrite ||
-         permission == Permission::kBuckets;
+         permission == Permission::kBuckets || permission == Permission::kScript;
 }
 
 // The epoch of the configuration entry that created the user. An ID is never reused within a

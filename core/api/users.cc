@@ -12,7 +12,8 @@ namespace vordb {
 
 namespace {
 
-constexpr Permission kGrantable[] = {Permission::kRead, Permission::kWrite, Permission::kBuckets,
+constexpr Permission kGrantable[] = {Permission::kRead,    Permission::kWrite,
+                                     Permission::kScript,  Permission::kBuckets,
                                      Permission::kMonitor, Permission::kAdmin};
 
 absl::Status unknown_permission(const std::string& subject) {

@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "core/base/op_table.h"
+#include "core/coordinator/broadcaster.h"
 #include "core/coordinator/load/concurrency_control.h"
 #include "core/coordinator/load/transfer_control.h"
 #include "core/coordinator/responder.h"
@@ -26,9 +27,10 @@ struct SharedState {
   TransferControl transfers;
   Responder responder;
   LocalReplicas local_replicas;
+  Broadcaster broadcaster;
   uint64_t read_repairs = 0;
   VORDB_FIELDS(SharedState, shard, hlc, requests, concurrency, transfers, responder, local_replicas,
-               read_repairs)
+               broadcaster, read_repairs)
 };
 
 struct Component {

@@ -30,6 +30,7 @@ Coordinator::Coordinator(uint16_t shard, uint64_t first_op) {
   shared_.shard = shard;
   shared_.requests = OpTable<RequestState>(first_op);
   shared_.responder = Responder(shard);
+  shared_.broadcaster = Broadcaster(shard, first_op);
 }
 
 // ---- A request is admitted, takes its locks, and then runs. It may wait before each step.
@@ -90,6 +91,8 @@ void Coordinator::run(AdmittedRequest&& request, Turn& turn) {
     case Operation::kRedisOpen:
     case Operation::kRedisFlush:
       return BucketRequests(component).change_bucket(std::move(request));
+    case Operation::kRedisBroadcast:
+      return shared_.broadcaster.submit(std::move(request), turn);
     case Operation::kListKeys:
     case Operation::kRedisScan:
       return KeyLister(component).list_keys(std::move(request));
@@ -123,6 +126,8 @@ void Coordinator::step(const Observation& recorded, Turn& turn) {
 }
 
 ReceiverState Coordinator::state_for(const pb::PeerMessage& response) const {
+  if (response.has_broadcast() || response.has_broadcast_reply())
+    return ReceiverState::kBroadcaster;
   const OpId op = response.has_mutate_reply() ? response.mutate_reply().op()
                   : response.has_read_reply() ? response.read_reply().op()
                   : response.has_list_reply() ? response.list_reply().op()
@@ -147,6 +152,7 @@ void Coordinator::tick(Turn& turn) {
   // Requests that wait for a failed replica give up their slots only if others are waiting for one.
   if (has_queue) shared_.concurrency.exempt_stuck_requests(shared_.requests, turn);
   shared_.transfers.tick(turn);
+  shared_.broadcaster.tick(turn);
   if (!shared_.requests.empty()) Retrier({shared_, turn}).check_deadlines();
 }
 

@@ -16,6 +16,7 @@
 //   redis_reader.h     the parts of reads that are specific to Redis keys
 //   key_lister.h       key listings
 //   bucket_requests.h  operations on buckets
+//   broadcaster.h      Redis pub/sub and script loading between nodes
 //   retrier.h          retries, timeouts and configuration changes
 //   responder.h        replies, and the order of a connection's requests
 //   load/              the limits on requests, bytes and retries in flight
@@ -68,6 +69,12 @@ class Coordinator {
   void step(KeyListReply reply, Turn& turn);
   void step(KeyAck ack, Turn& turn);
   void step(BucketChangeReply reply, Turn& turn);
+  void step(Broadcast&& message, Turn& turn) {
+    shared_.broadcaster.receive(std::move(message), turn);
+  }
+  void step(BroadcastReply&& reply, Turn& turn) {
+    shared_.broadcaster.receive(std::move(reply), turn);
+  }
   // A reply that shows writes of another node's replica is held until the key's shard has recorded
   // them, so that later mutations through this node supersede them (node_context.h). The shard
   // confirms this by returning the Observation, which releases the reply.
@@ -94,7 +101,8 @@ class Coordinator {
 
   // The number of requests that have not been replied to yet.
   size_t unfinished_requests() const {
-    return admission().size() + shared_.requests.size() + shared_.responder.waiting_requests();
+    return admission().size() + shared_.requests.size() + shared_.responder.waiting_requests() +
+           shared_.broadcaster.unfinished_requests();
   }
   // Whether so many requests are waiting that the caller should apply backpressure.
   bool is_saturated() const {

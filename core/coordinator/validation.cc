@@ -20,6 +20,10 @@ std::string_view bucket_acted_on(const ClientRequest& request) {
   return target_bucket_name(request);
 }
 
+Permission basic_permission(const ClientRequest& request) {
+  return request.is_read_only ? Permission::kRead : row_of(request.operation).permission;
+}
+
 }  // namespace
 
 ClientError bucket_not_found() {
@@ -51,8 +55,10 @@ bool is_granted(const ClientRequest& request, const Configuration& configuration
   if (request.returns_data &&
       !has_permission(configuration, request.user, Permission::kRead, bucket))
     return false;
-  if (has_permission(configuration, request.user, row_of(request.operation).permission, bucket))
-    return true;
+  if (request.runs_script &&
+      !has_permission(configuration, request.user, Permission::kScript, bucket))
+    return false;
+  if (has_permission(configuration, request.user, basic_permission(request), bucket)) return true;
   if (request.operation == Operation::kGetBucket)
     return can_see_bucket(configuration, request.user, bucket);
   // The list is filtered to the buckets that the user may see.
@@ -61,9 +67,11 @@ bool is_granted(const ClientRequest& request, const Configuration& configuration
 
 ClientError permission_error(const ClientRequest& request, const Configuration& configuration) {
   const std::string_view bucket = bucket_acted_on(request);
-  Permission missing = row_of(request.operation).permission;
+  Permission missing = basic_permission(request);
   if (request.returns_data && has_permission(configuration, request.user, missing, bucket))
     missing = Permission::kRead;
+  if (request.runs_script && has_permission(configuration, request.user, missing, bucket))
+    missing = Permission::kScript;
   return forbidden_error(missing, bucket);
 }
 

@@ -17,6 +17,11 @@ class Clock {
   // Microseconds since an arbitrary origin. Never decreases within a process.
   virtual uint64_t monotonic_us() = 0;
 
+  // The CPU time of the calling thread in microseconds, to within a few milliseconds. Unlike the
+  // other two, it advances while an event is handled. It only limits Lua scripts, and is not
+  // simulated.
+  virtual uint64_t cpu_us() { return 0; }
+
   Instant now() { return {wall_ms(), monotonic_us()}; }
 };
 

@@ -16,6 +16,7 @@
 
 namespace vordb {
 
+struct Broadcast;
 struct ClientReply;
 struct ClusterChangeReply;
 struct Envelope;
@@ -60,6 +61,10 @@ class Network {
 
   // Replies to the client request `client`. Must be called exactly once per request.
   virtual void reply(ClientId client, ClientReply&& reply) = 0;
+
+  // Passes another member's broadcast to this node's Redis sessions. For a query, the result must
+  // later arrive at this shard as the message make_reply().
+  virtual void deliver_broadcast(const Broadcast& message) = 0;
 
   // Replies to an operator's ClusterChange. Must be called exactly once per change, on shard 0.
   virtual void reply_to_operator(ClusterChangeReply&& reply) = 0;

@@ -105,6 +105,11 @@ void CallRecorder::reply(ClientId client, ClientReply&& reply) {
   is_replying_ = false;
 }
 
+void CallRecorder::deliver_broadcast(const Broadcast& message) {
+  hash_output('b', message);
+  inner_.network.deliver_broadcast(message);
+}
+
 void CallRecorder::reply_to_operator(ClusterChangeReply&& reply) {
   hash_output('o', reply);
   is_replying_ = true;

@@ -62,6 +62,7 @@ class CallRecorder final : private Network, private Disk, private Random {
   void set_peers(const PeerDirectory& peers) override;
   void send_local(Envelope&& envelope) override;
   void reply(ClientId client, ClientReply&& reply) override;
+  void deliver_broadcast(const Broadcast& message) override;
   void reply_to_operator(ClusterChangeReply&& reply) override;
 
   void commit(ActorId actor, OpId op, Batch batch) override;

@@ -56,9 +56,15 @@ std::string describe_client(const ClientInfo& client, const SessionHost& host) {
                  client.name,
                  " age=",
                  std::to_string((now_us - client.connected_at_us) / 1'000'000),
-                 " idle=0 flags=N db=",
+                 " idle=0 flags=",
+                 client.subscriptions == 0 ? "N" : "P",
+                 " db=",
                  std::to_string(number),
-                 " sub=0 psub=0 multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0",
+                 " sub=",
+                 std::to_string(client.subscriptions - client.patterns),
+                 " psub=",
+                 std::to_string(client.patterns),
+                 " multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0",
                  " tot-mem=0 user=",
                  user ? std::string_view(user->name) : kAdminName,
                  " resp=",
@@ -75,6 +81,8 @@ std::string describe_client(const ClientInfo& client, const SessionHost& host) {
 Task ping(Job& job, Arguments args) {
   if (args.size() > 2) co_return job.out().error(arity_error(*find_command("ping")));
   if (!job.session.host.is_ready()) co_return job.out().error(kNotReadyError);
+  if (job.session.client.subscriptions != 0 && !job.session.client.is_resp3)
+    co_return append_command(ArgumentList{"pong", args.size() == 2 ? args[1] : ""}, &job.output);
   args.size() == 2 ? job.out().bulk(args[1]) : job.out().status("PONG");
 }
 
@@ -125,6 +133,7 @@ Task quit(Job& job, Arguments) {
 Task reset(Job& job, Arguments) {
   Session& session = job.session;
   session.transaction.reset();
+  session.end_subscriptions();
   session.host.log_out();
   session.client.database = database_name(0);
   session.client.is_resp3 = session.client.allows_stale_reads = false;
@@ -182,7 +191,7 @@ Task client_list(Job& job, Arguments args) {
   std::string text;
   for (const ClientInfo& client : session.host.clients()) {
     const bool matches =
-        by_type ? matches_keyword(args[3], "normal")
+        by_type ? matches_keyword(args[3], client.subscriptions == 0 ? "normal" : "pubsub")
                 : !by_id || std::count(args.begin() + 3, args.end(), std::to_string(client.id)) > 0;
     if (matches && client.user == session.client.user)
       text += describe_client(client, session.host);

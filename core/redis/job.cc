@@ -93,6 +93,26 @@ Task Job::send(ClientRequest request, ClientReply* reply) {
       });
 }
 
+Task Job::broadcast(Arguments command, std::vector<std::string>* replies, bool is_query) {
+  const std::string encoded = encode_command(command);
+  ClientRequest request = session.make_database_request(Operation::kRedisBroadcast);
+  request.value = encoded;
+  request.all_replicas = is_query;
+  ClientReply reply;
+  co_await send(std::move(request), &reply);
+  if (reply.kind == ClientReply::Kind::kError) co_return out().raw(reply.value);
+  *replies = std::move(reply.items);
+  session.host.with_services(
+      [&](NodeServices& services) { replies->push_back(services.execute(encoded)); });
+}
+
+bool Job::try_authorize(Permission permission, std::string_view bucket) {
+  const std::optional<ClientError> error =
+      session.host.authorize(permission, bucket, command_.name);
+  if (error) out().error(error_text(*error, Operation::kRedisRead));
+  return !error;
+}
+
 Task Job::send_all(size_t count, MakeRequest make, ReplyHandler take) {
   std::optional<ClientReply> failure;
   size_t round_size = kFirstRoundRequests;
@@ -100,8 +120,10 @@ Task Job::send_all(size_t count, MakeRequest make, ReplyHandler take) {
   for (size_t next = 0; next < count && continues;) {
     std::vector<ClientRequest> requests;
     bool writes = false;
-    for (size_t i = next; i < std::min(count, next + round_size); ++i)
-      writes |= requests.emplace_back(make(i)).operation == Operation::kRedisWrite;
+    for (size_t i = next; i < std::min(count, next + round_size); ++i) {
+      const ClientRequest& request = requests.emplace_back(make(i));
+      writes |= request.operation == Operation::kRedisWrite && !request.is_read_only;
+    }
     if (!failure && is_cancellable && session.is_ending()) failure = cancelled_reply();
     if (!failure && writes && session.must_create_database()) {
       requests_.push_back(session.make_database_request(Operation::kRedisOpen));

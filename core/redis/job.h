@@ -14,6 +14,7 @@
 #include "core/redis/task.h"
 #include "core/types/redis/commands/functions.h"
 #include "core/types/redis/commands/key_call.h"
+#include "core/types/redis/commands/program.h"
 
 namespace vordb::redis {
 
@@ -64,6 +65,12 @@ class Job {
   // its reply is the RESP-encoded error.
   Task send_all(size_t count, MakeRequest make, ReplyHandler take);
   Task send(ClientRequest request, ClientReply* reply);
+  // Executes a command of NodeServices on the other nodes, and then on this one. `replies` gets
+  // this node's reply and, for a query, those of the other nodes. If the node rejects the command,
+  // `replies` stays empty, and the error is appended to `output`.
+  Task broadcast(Arguments command, std::vector<std::string>* replies, bool is_query = true);
+  // Returns whether the user has the permission, and otherwise appends the error to `output`.
+  bool try_authorize(Permission permission, std::string_view bucket);
   // Lets the node serve other connections.
   Task yield();
   // Returns the request for a command on one key.

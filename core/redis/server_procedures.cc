@@ -89,7 +89,8 @@ void write_info(const Command* command, ReplyWriter& out) {
   if (command->has(Command::kAddsData)) flags.push_back("denyoom");
   if (command->has(Command::kAdmin)) flags.push_back("admin");
   if (command->has(Command::kBeforeLogin)) flags.push_back("no_auth");
-  if (command->procedure == sintercard) flags.push_back("movablekeys");
+  if (command->procedure == sintercard || (command->on_key && command->keys.first == 0))
+    flags.push_back("movablekeys");
   out.set(flags.size());
   for (const char* flag : flags) out.status(flag);
   for (const int8_t position : {command->keys.first, command->keys.last, command->keys.step})

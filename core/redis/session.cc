@@ -5,8 +5,10 @@
 #include <vector>
 
 #include "core/api/redis_database.h"
+#include "core/cluster/access/authorization.h"
 #include "core/redis/job.h"
 #include "core/types/redis/commands/program.h"
+#include "core/types/redis/script/script.h"
 
 namespace vordb::redis {
 
@@ -60,7 +62,7 @@ Session::~Session() = default;
 CommandScope Session::scope_of(const Command& command, Arguments arguments) const {
   CommandScope scope{command.flags == Command::kReads, std::nullopt};
   if (has_one_key(command, arguments) && !must_create_database())
-    scope.key = arguments[size_t(command.keys.first)];
+    scope.key = first_key(command, arguments);
   return scope;
 }
 
@@ -68,7 +70,8 @@ bool Session::can_start(Arguments arguments) const {
   if (jobs_.empty() && single_requests_ == 0) return true;
   const Command* const command = find_command(arguments[0]);
   if (!command) return jobs_.empty();
-  if (command->has(Command::kChangesSession) || large_reply_tags_.size() >= kMaxLargeReplies)
+  if (command->has(Command::kChangesSession) || command->has(Command::kOrdered) ||
+      large_reply_tags_.size() >= kMaxLargeReplies)
     return false;
   if (jobs_.empty()) return true;
   const CommandScope scope = scope_of(*command, arguments);
@@ -103,9 +106,18 @@ std::string Session::admission_error(const Command& command, Arguments arguments
                                                      : error_text(error, Operation::kRedisRead);
   }
   if (command.has(Command::kAdmin)) {
-    if (const std::optional<ClientError> error = host.authorize_admin(command.name))
+    if (const std::optional<ClientError> error =
+            host.authorize(Permission::kAdmin, "", command.name))
       return error_text(*error, Operation::kRedisRead);
   }
+  if (client.subscriptions != 0 && !client.is_resp3 && !command.has(Command::kForSubscribers)) {
+    return concat({"ERR Can't execute '", command.name,
+                   "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in "
+                   "this context"});
+  }
+  if (transaction && command.group == CommandGroup::kPubSub &&
+      command.has(Command::kChangesSession))
+    return "ERR Command not allowed inside a transaction";
   if (transaction && !command.has(Command::kNotQueued)) {
     const size_t total = transaction->commands.size() + bytes;
     if (total > kMaxTransactionBytes || transaction->count == kMaxTransactionCommands)
@@ -130,6 +142,14 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
     if (transaction) *transaction = {{}, 0, true};
     return respond_error(command_id, error);
   }
+  if (command->has(Command::kScript)) {
+    if (command->on_key == on_key::evalsha &&
+        try_start_cached_script(command_id, *command, arguments))
+      return;
+    // A later EVALSHA in the same transaction is resolved before this command runs.
+    if (transaction && command->procedure == procedure::script_load) cache_script(arguments[2]);
+    if (command->on_key == on_key::eval && !is_script_cached_) cache_script(arguments[1]);
+  }
   if (transaction && !command->has(Command::kNotQueued)) {
     if (!transaction->has_failed) transaction->commands += encoded;
     ++transaction->count;
@@ -144,6 +164,46 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
   }
   jobs_.emplace_back(*this, command_id, *command, encoded);
   if (!must_wait) advance(std::prev(jobs_.end()));
+}
+
+bool Session::try_start_cached_script(uint32_t command_id, const Command& command,
+                                      Arguments arguments) {
+  std::shared_ptr<const std::string> source;
+  host.with_services([&](NodeServices& services) { source = services.scripts.find(arguments[1]); });
+  if (!source) return false;
+  ArgumentList resolved(arguments.begin(), arguments.end());
+  resolved[0] = command.has(Command::kWrites) ? "eval" : "eval_ro";
+  resolved[1] = *source;
+  is_script_cached_ = true;
+  start(command_id, resolved, encode_command(resolved));
+  is_script_cached_ = false;
+  return true;
+}
+
+void Session::cache_script(std::string_view source) {
+  if (!has_permission(host.configuration(), host.user(), Permission::kScript, client.database))
+    return;
+  const std::string hash = sha1_hex(source);
+  host.with_services([&](NodeServices& services) { services.scripts.add(hash, source); });
+}
+
+const char* Session::take_messages(size_t max_bytes, std::string* out) {
+  if (!is_subscriber) return nullptr;
+  if (client.subscriptions != 0 &&
+      !has_permission(host.configuration(), host.user(), Permission::kRead, kPubSubResource))
+    return "its user lacks the permission to read messages";
+  const char* reason = nullptr;
+  host.with_services([&](NodeServices& services) {
+    services.broker.take_messages(client.id, client.is_resp3, max_bytes, out);
+    reason = services.broker.drop_reason(client.id);
+  });
+  return reason;
+}
+
+void Session::end_subscriptions() {
+  client.subscriptions = client.patterns = 0;
+  if (!std::exchange(is_subscriber, false)) return;
+  host.with_services([&](NodeServices& services) { services.broker.remove_subscriber(client.id); });
 }
 
 bool Session::conflicts(const CommandScope& scope, std::list<Job>::iterator end) {
@@ -229,9 +289,11 @@ ClientRequest Session::make_database_request(Operation operation) const {
 
 ClientRequest Session::key_request(const Command& command, Arguments arguments,
                                    std::string encoded) {
-  ClientRequest request = make_database_request(
-      command.has(Command::kWrites) ? Operation::kRedisWrite : Operation::kRedisRead);
-  request.key = stored_key(arguments[size_t(command.keys.first)]);
+  ClientRequest request = make_database_request(command.runs_on_owner() ? Operation::kRedisWrite
+                                                                        : Operation::kRedisRead);
+  request.key = stored_key(first_key(command, arguments));
+  request.runs_script = command.has(Command::kScript);
+  request.is_read_only = request.runs_script && !command.has(Command::kWrites);
   request.value = std::move(encoded);
   request.is_resp3 = client.is_resp3;
   request.returns_data = returns_data(command, arguments);

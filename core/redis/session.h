@@ -69,6 +69,12 @@ class Session {
   // fail.
   void drain() { is_draining_ = true; }
 
+  // Appends the pub/sub messages that have arrived, until `out` has `max_bytes`. Returns the reason
+  // if the connection must be closed instead, and otherwise null.
+  const char* take_messages(size_t max_bytes, std::string* out);
+  // Must be called before a session with `is_subscriber` is destroyed.
+  void end_subscriptions();
+
   // The approximate memory usage of the jobs and the queued transaction.
   uint64_t held_bytes() const;
 
@@ -76,6 +82,7 @@ class Session {
   SessionHost& host;
   ClientInfo client;
   std::optional<Transaction> transaction;  // set between MULTI and EXEC
+  bool is_subscriber = false;              // the Broker knows this session
 
   // Whether disconnect() or drain() has been called.
   bool is_ending() const { return is_disconnected_ || is_draining_; }
@@ -101,6 +108,9 @@ class Session {
   // Returns the error if the command fails an authentication, permission or size check, and
   // otherwise an empty string.
   std::string admission_error(const Command& command, Arguments arguments, size_t bytes);
+  // Starts EVALSHA as EVAL. Returns false if the script is not cached.
+  bool try_start_cached_script(uint32_t command_id, const Command& command, Arguments arguments);
+  void cache_script(std::string_view source);
   void respond_error(uint32_t command_id, std::string_view error);
   // Whether one of the jobs before `end` conflicts with `scope`.
   bool conflicts(const CommandScope& scope, std::list<Job>::iterator end);
@@ -109,7 +119,8 @@ class Session {
 
   bool is_disconnected_ = false;
   bool is_draining_ = false;
-  uint32_t single_requests_ = 0;  // requests in flight that belong to no job
+  bool is_script_cached_ = false;  // set within try_start_cached_script()
+  uint32_t single_requests_ = 0;   // requests in flight that belong to no job
   // The tags of those among them that are writes with a possibly large reply. Unlike the reply to a
   // read, it cannot be dropped for lack of memory, so their number is limited.
   std::vector<uint32_t> large_reply_tags_;

@@ -2,20 +2,20 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "core/api/client_api.h"
 #include "core/api/users.h"
 #include "core/cluster/config/configuration.h"
+#include "core/redis/node_services.h"
 
 namespace vordb::redis {
-
-// The version of Redis whose replies VorDB reproduces.
-inline constexpr std::string_view kRedisVersion = "7.0.15";
 
 // The state of a connection that CLIENT LIST shows.
 struct ClientInfo {
@@ -26,6 +26,8 @@ struct ClientInfo {
   std::string database = "redis-0";  // a bucket name
   bool is_resp3 = false;
   bool allows_stale_reads = false;  // set by READONLY
+  size_t subscriptions = 0;         // to channels and patterns
+  size_t patterns = 0;
   std::string name;
   std::string library_name;
   std::string library_version;
@@ -60,7 +62,13 @@ class SessionHost {
 
   virtual const Configuration& configuration() const = 0;
   virtual uint64_t wall_us() const = 0;
+  virtual uint64_t monotonic_us() const = 0;
   virtual uint64_t random() = 0;
+
+  // Calls `use` with exclusive access to the state that the node's sessions share.
+  virtual void with_services(absl::FunctionRef<void(NodeServices&)> use) = 0;
+  // Returns a function that any thread may call to have Session::take_messages() called later.
+  virtual std::function<void()> make_waker() = 0;
 
   // The authenticated or anonymous user; kNoUser if a login is required.
   virtual UserId user() const = 0;
@@ -68,7 +76,8 @@ class SessionHost {
   virtual void log_out() = 0;
   // These two record a denied command in the audit log, and return the error for the client.
   virtual ClientError reject_unauthenticated(std::string_view command) = 0;
-  virtual std::optional<ClientError> authorize_admin(std::string_view command) = 0;
+  virtual std::optional<ClientError> authorize(Permission permission, std::string_view bucket,
+                                               std::string_view command) = 0;
   // Called for each reply from the coordinator, for the audit log. May replace the reply's error.
   virtual void audit_reply(const std::string& bucket, ClientReply* reply) = 0;
 

@@ -30,6 +30,7 @@ struct QueuedCommand {
     return decoded;
   }
   bool accesses_data() const {
+    if (command->procedure == script_load) return false;
     if (command->procedure == sintercard) return has_keys();  // without keys, it only fails
     return command->has(Command::kReads) || command->has(Command::kWrites);
   }
@@ -62,6 +63,7 @@ Queue commands_on_one_name(Queue queue) {
   const std::string_view key = keys_of(*queue[0].command, queue[0].arguments())[0];
   for (const QueuedCommand& each : queue) {
     const std::vector<std::string_view> keys = keys_of(*each.command, each.arguments());
+    if (each.command->procedure == rename) return {};
     if (keys.empty() ? each.accesses_data()
                      : size_t(std::count(keys.begin(), keys.end(), key)) != keys.size())
       return {};
@@ -202,10 +204,15 @@ ClientRequest program_request(Job& job, Queue commands, std::string_view program
   std::string unused_error;
   ClientRequest request =
       job.session.key_request(*resolve_command(first, &unused_error), first, std::string(program));
+  bool writes = false;
   for (const QueuedCommand& each : commands) {
-    if (each.command->has(Command::kWrites)) request.operation = Operation::kRedisWrite;
+    if (!each.accesses_data()) continue;
+    if (each.command->runs_on_owner()) request.operation = Operation::kRedisWrite;
+    request.runs_script |= each.command->has(Command::kScript);
+    writes |= each.command->has(Command::kWrites);
     request.returns_data |= returns_data(*each.command, each.arguments());
   }
+  request.is_read_only = request.runs_script && !writes;
   return request;
 }
 
@@ -271,7 +278,7 @@ Task exec(Job& job, Arguments) {
   const std::vector<QueuedCommand> queue = decode_queue(transaction);
   job.input_bytes = transaction.commands.size() + queue.size() * sizeof(QueuedCommand);
   job.is_cancellable = std::none_of(queue.begin(), queue.end(), [](const QueuedCommand& each) {
-    return each.command->has(Command::kWrites);
+    return each.command->has(Command::kWrites) || each.command->has(Command::kOrdered);
   });
   const Plan plan = plan_transaction(job.session, queue);
   if (!plan.error.empty()) co_return job.out().error(plan.error);

@@ -11,21 +11,22 @@ namespace vordb {
 
 class CorrectedClock final : public Clock {
  public:
-  explicit CorrectedClock(Instant now) : now_(now) {}
+  CorrectedClock(Clock& base, uint64_t wall_ms) : base_(base), now_{wall_ms, base.monotonic_us()} {}
 
   uint64_t wall_ms() override { return now_.wall_ms; }
   uint64_t monotonic_us() override { return now_.monotonic_us; }
+  uint64_t cpu_us() override { return base_.cpu_us(); }
 
  private:
+  Clock& base_;
   Instant now_;
 };
 
 // An Env that equals `base` except that its wall clock reads `wall_ms`.
 struct CorrectedEnv {
   CorrectedEnv(const Env& base, uint64_t wall_ms)
-      : clock({wall_ms, base.clock.monotonic_us()}),
-        env{clock,          base.network, base.disk,        base.random,
-            base.telemetry, base.knobs,   base.fault_points} {}
+      : clock(base.clock, wall_ms), env{clock,          base.network, base.disk,        base.random,
+                                        base.telemetry, base.knobs,   base.fault_points} {}
   CorrectedEnv(const CorrectedEnv&) = delete;
   CorrectedEnv& operator=(const CorrectedEnv&) = delete;
 

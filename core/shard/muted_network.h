@@ -23,6 +23,7 @@ class MutedNetwork final : public Network {
   void reply(ClientId client, ClientReply&& reply) override {
     base_.reply(client, std::move(reply));
   }
+  void deliver_broadcast(const Broadcast& message) override { base_.deliver_broadcast(message); }
   void reply_to_operator(ClusterChangeReply&& reply) override {
     base_.reply_to_operator(std::move(reply));
   }

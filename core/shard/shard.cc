@@ -232,6 +232,8 @@ struct Shard::Call final : LocalVnodes {
     const ActorId coordinator{ActorKind::kCoordinator, m.shard, {}};
     s.outbox.push_back(Envelope{coordinator, std::move(m)});
   }
+  void handle(ActorId, Broadcast&& m) { step_coordinator(std::move(m)); }
+  void handle(ActorId, BroadcastReply&& m) { step_coordinator(std::move(m)); }
   void handle(ActorId, BucketChangeReply&& m) { step_coordinator(std::move(m)); }
   void handle(ActorId, BucketChange&& m) { step_membership(std::move(m)); }
   void handle(ActorId, const ConfigurationInUse& m) { step_membership(m); }

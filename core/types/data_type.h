@@ -24,6 +24,7 @@
 #include "core/cluster/config/configuration.h"
 #include "core/crdt/causal_past.h"
 #include "core/crdt/key_state.h"
+#include "core/env/clock.h"
 #include "core/env/random.h"
 #include "core/types/edit.h"
 
@@ -75,6 +76,7 @@ struct PlanContext {
   // writes that it supersedes.
   bool allows_blind_writes;
   Random& random;
+  const ScriptProgress* script = nullptr;  // Edit::next_run of the previous attempt
 };
 
 struct CheckContext {
@@ -100,6 +102,12 @@ struct WriteContext {
   bool has_earlier_edits;                          // an earlier step has changed the key
   bool is_sole_owner;                              // no other node stores the key
   uint64_t seed;                                   // LoadPlan::seed
+
+  // ---- for Redis scripts
+  Clock* clock = nullptr;
+  ScriptCost script_cost = {};  // that of the previous attempts
+  bool allows_blind_writes = false;
+  bool is_disk_low = false;
 };
 
 // The parameters of a read that determine its response.

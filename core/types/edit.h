@@ -11,6 +11,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "core/api/client_api.h"
+#include "core/api/script_progress.h"
 #include "core/crdt/key_state.h"
 #include "core/crdt/vnode_clock.h"
 
@@ -61,6 +62,8 @@ struct Edit {
   Hlc highest_hlc;                   // the highest timestamp used, if the step needed several
   uint64_t expanded_bytes = 0;       // key and result size, if they may far exceed the request
   std::vector<std::string> unconfirmed_subkeys;  // see KeyMutationReply
+  // Set if a script needs more entries. Nothing is stored, and the step must be planned again.
+  Box<ScriptProgress> next_run;
 };
 
 // Returns the entry at `subkey`, or an empty entry if it is absent.

@@ -18,6 +18,7 @@
 #include "core/storage/causal_token.h"
 #include "core/types/data_type.h"
 #include "core/types/redis/commands/program.h"
+#include "core/types/redis/commands/script_runner.h"
 #include "core/types/redis/data/key_editor.h"
 
 namespace vordb::types {
@@ -70,7 +71,7 @@ bool is_behind_quorum(const KeyMutation& mutation, const LoadedKey& key,
   const bool has_unchecked_members =
       (selection.scan == MemberScan::kDeletion || selection.scan == MemberScan::kAllTypes) &&
       !mutation.digest_covers_all_members && !summary.rows.empty();
-  return (has_unchecked_members ||
+  return (has_unchecked_members || Program(mutation.value).has(redis::Command::kScript) ||
           redis::member_digest(summary, key.state, selection.members,
                                mutation.digest_covers_all_members) != mutation.member_digest) &&
          !context.has_applied(mutation.causal_context->past);
@@ -110,6 +111,38 @@ bool exceeds_dot_size(KeyEditor& editor) {
   return bytes > kMaxDotBytes;
 }
 
+// Like Program::run(). Sets `edit.next_run` or `edit.error` if the edits must be discarded.
+std::optional<std::string> run_with_scripts(const Program& program, const KeyMutation& mutation,
+                                            const LoadedKey& key, const WriteContext& context,
+                                            KeyWriter& writer, Edit& edit) {
+  // After a quorum read, the selection must name the members that the result depends on (H7).
+  const bool has_all_members = context.allows_blind_writes && !mutation.causal_context &&
+                               redis::Summary::stored_in(key.state) == redis::Summary{};
+  redis::ScriptRunner scripts({.loaded = {*key.selection, context.seed, context.script_cost},
+                               .needed = program.select(/*page_begin=*/{}, context.seed),
+                               .is_scan_truncated = key.has_more,
+                               .has_all_members = has_all_members,
+                               .is_disk_low = context.is_disk_low},
+                              writer, *context.clock);
+  std::optional<std::string> result = program.run(key.state, &writer,
+                                                  {.now_ms = context.stamp.hlc.ms(),
+                                                   .is_resp3 = mutation.is_resp3,
+                                                   .seed = context.seed,
+                                                   .scripts = &scripts});
+  // Scripts use up the shard's budget for expanding mutations, so that many slow ones cannot run in
+  // one iteration of the event loop. 10 ms exhaust it.
+  const ScriptCost cost = scripts.cost();
+  const uint64_t cpu_us = cost.cpu_us - context.script_cost.cpu_us;
+  edit.expanded_bytes = std::max(8 * (cost.instructions - context.script_cost.instructions),
+                                 cpu_us > 10'000 ? 2000 * cpu_us : 0);
+  if (std::optional<ScriptProgress> next = scripts.next_run()) {
+    edit.next_run = Box<ScriptProgress>(*std::move(next));
+  } else if (!scripts.error().empty()) {
+    edit.error = rejected(ErrorCode::kBadRequest, scripts.error().substr(sizeof "ERR"), "");
+  }
+  return result;
+}
+
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class RedisType final : public DataType {
  public:
@@ -123,7 +156,7 @@ class RedisType final : public DataType {
 
   std::optional<ClientError> validate(const ClientRequest& request) const override {
     const Program program(request.value);
-    if (program.is_valid() && program.has(redis::Command::kWrites) == mutates(request.operation))
+    if (program.is_valid() && program.runs_on_owner() == mutates(request.operation))
       return std::nullopt;
     return ClientError{ErrorCode::kBadRequest, Outcome::kRejected,
                        "the command is malformed or too large",
@@ -176,6 +209,8 @@ class RedisType final : public DataType {
     Selection& selection = plan.selection.emplace();
     const Program program(mutation.value);
     if (!program.is_valid()) return plan;
+    if (context.script)
+      return {.selection = context.script->selection, .seed = context.script->seed};
     plan.seed = program.draw_seed(context.random);
     selection = program.select(/*page_begin=*/{}, plan.seed);
     selection.is_blind_write &= context.allows_blind_writes;
@@ -218,15 +253,21 @@ class RedisType final : public DataType {
       editor.attach(*context.resume_after);
     } else {
       std::optional<std::string> result =
-          program.run(key.state, &writer, {hlc.ms(), mutation.is_resp3, context.seed});
+          program.has(redis::Command::kScript)
+              ? run_with_scripts(program, mutation, key, context, writer, edit)
+              : program.run(key.state, &writer, {hlc.ms(), mutation.is_resp3, context.seed});
+      if (edit.next_run || edit.error) return edit;
       // Other commands were already split by the size of their arguments.
       const bool may_exceed_dot =
-          (program.is_transaction() || key.selection->scan == MemberScan::kSample) &&
-          key.member_bytes + mutation.value.size() > kMaxDotBytes;
-      if (!result || (may_exceed_dot && exceeds_dot_size(editor)))
-        return Edit::rejection(redis::too_large_error());
+          program.has(redis::Command::kScript) ||
+          ((program.is_transaction() || key.selection->scan == MemberScan::kSample) &&
+           key.member_bytes + mutation.value.size() > kMaxDotBytes);
+      if (!result || (may_exceed_dot && exceeds_dot_size(editor))) {
+        edit.error = redis::too_large_error();
+        return edit;
+      }
       edit.result = *std::move(result);
-      if (program.may_expand()) edit.expanded_bytes = key.state.bytes() + edit.result.size();
+      if (program.may_expand()) edit.expanded_bytes += key.state.bytes() + edit.result.size();
     }
     edit.highest_hlc = writer.hlc();
     if (key.has_more && writer.has_removed_key() && !has_tombstone) {
@@ -346,8 +387,10 @@ const DataType& redis_type() {
   return kType;
 }
 
-bool redis_commands_write(std::string_view commands) {
-  return Program(commands).has(redis::Command::kWrites);
+bool redis_commands_write(std::string_view commands) { return Program(commands).runs_on_owner(); }
+
+bool redis_commands_run_script(std::string_view commands) {
+  return Program(commands).has(redis::Command::kScript);
 }
 
 bool redis_commands_return_data(std::string_view commands) {

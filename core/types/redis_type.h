@@ -10,6 +10,7 @@ namespace vordb::types {
 
 // `commands` is the RESP encoding of one command, or of a transaction on one key.
 bool redis_commands_write(std::string_view commands);
+bool redis_commands_run_script(std::string_view commands);
 // Whether the replies contain stored data, so that the request needs the permission `read`.
 bool redis_commands_return_data(std::string_view commands);
 

@@ -154,6 +154,7 @@ absl::Status decode_redis(pb::RedisRequest* body, ClientRequest* request) {
   if (request->operation != Operation::kRedisScan) {
     *body->mutable_key() = redis::stored_key(body->key());
     request->returns_data = types::redis_commands_return_data(request->value);
+    request->runs_script = types::redis_commands_run_script(request->value);
     body->clear_limit();
     body->clear_after();
   }

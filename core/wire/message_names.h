@@ -40,7 +40,9 @@ inline constexpr std::array<const char*, kLoopEventCount + std::variant_size_v<M
                    "home_probe",
                    "home_status",
                    "node_stopping",
-                   "link_changed"};
+                   "link_changed",
+                   "broadcast",
+                   "broadcast_reply"};
 static_assert(kEventNames.back() != nullptr, "kEventNames must have an entry for every message");
 
 inline constexpr const char* kActorNames[] = {"membership", "coordinator", "vnode"};

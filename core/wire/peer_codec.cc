@@ -226,6 +226,25 @@ void encode_body(const HomeStatus& from, pb::PeerMessage* out) {
   if (from.ready_epoch) to->set_ready_epoch(*from.ready_epoch);
 }
 
+void encode_body(const Broadcast& from, pb::PeerMessage* out) {
+  pb::Broadcast* to = out->mutable_broadcast();
+  to->set_shard(from.shard);
+  to->set_query(from.query);
+  to->set_stream(from.stream);
+  to->set_offset(from.offset);
+  to->set_previous_age_us(from.previous_age_us);
+  to->set_wants_ack(from.wants_ack);
+  to->set_command(from.command);
+}
+
+void encode_body(const BroadcastReply& from, pb::PeerMessage* out) {
+  pb::BroadcastReply* to = out->mutable_broadcast_reply();
+  to->set_query(from.query);
+  to->set_stream(from.stream);
+  to->set_offset(from.offset);
+  to->set_result(from.result);
+}
+
 PlacementId placement_of(const pb::PeerMessage& message) {
   return PlacementId{uint8_t(message.replication_n()), uint16_t(message.partition())};
 }
@@ -378,6 +397,25 @@ absl::Status decode_body(const pb::PeerMessage& message, HomeStatus* to) {
   return absl::OkStatus();
 }
 
+absl::Status decode_body(const pb::PeerMessage& message, Broadcast* to) {
+  const pb::Broadcast& from = message.broadcast();
+  *to = {.from = message.from_node(),
+         .shard = uint16_t(from.shard()),
+         .query = from.query(),
+         .stream = from.stream(),
+         .offset = from.offset(),
+         .previous_age_us = from.previous_age_us(),
+         .wants_ack = from.wants_ack(),
+         .command = from.command()};
+  return absl::OkStatus();
+}
+
+absl::Status decode_body(const pb::PeerMessage& message, BroadcastReply* to) {
+  const pb::BroadcastReply& from = message.broadcast_reply();
+  *to = {message.from_node(), from.query(), from.stream(), from.offset(), from.result()};
+  return absl::OkStatus();
+}
+
 template <typename M>
 absl::StatusOr<Envelope> envelope_of(const pb::PeerMessage& message, ActorKind kind) {
   M body;
@@ -430,6 +468,10 @@ absl::StatusOr<Envelope> from_peer(const pb::PeerMessage& message) {
       return envelope_of<KeyListReply>(message, ActorKind::kCoordinator);
     case Body::kAck:
       return envelope_of<KeyAck>(message, ActorKind::kCoordinator);
+    case Body::kBroadcast:
+      return envelope_of<Broadcast>(message, ActorKind::kCoordinator);
+    case Body::kBroadcastReply:
+      return envelope_of<BroadcastReply>(message, ActorKind::kCoordinator);
     default:
       return malformed("PeerMessage.body: must be a message between a coordinator and a vnode");
   }

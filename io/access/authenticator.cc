@@ -87,10 +87,13 @@ ClientError Login::reject_unauthenticated(const std::string& action) {
   return reject(kNoUser, action, "", unauthenticated("authentication required"));
 }
 
-std::optional<ClientError> Login::authorize(Permission permission, const std::string& action) {
-  if (has_permission(authenticator_.configuration(), user(), permission)) return std::nullopt;
-  return user() == kNoUser ? reject_unauthenticated(action)
-                           : reject(user(), action, "", forbidden_error(permission));
+std::optional<ClientError> Login::authorize(Permission permission, const std::string& action,
+                                            std::string_view bucket) {
+  if (has_permission(authenticator_.configuration(), user(), permission, bucket))
+    return std::nullopt;
+  return user() == kNoUser
+             ? reject_unauthenticated(action)
+             : reject(user(), action, std::string(bucket), forbidden_error(permission, bucket));
 }
 
 void Login::audit_reply_impl(UserId user, Operation operation, const std::string& bucket,

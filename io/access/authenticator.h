@@ -78,7 +78,8 @@ class Login {
   ClientError reject_unauthenticated(const std::string& action);
   // Returns an error if the user lacks `permission`. Use it only for admin requests. All other
   // requests are authorized by the coordinator, which executes them.
-  std::optional<ClientError> authorize(Permission permission, const std::string& action);
+  std::optional<ClientError> authorize(Permission permission, const std::string& action,
+                                       std::string_view bucket = {});
   // Call for each coordinator reply to a request by `user`. Audits permission errors and bucket
   // changes. For the anonymous user, replaces kForbidden with kUnauthenticated.
   void audit_reply(UserId user, Operation operation, const std::string& bucket,

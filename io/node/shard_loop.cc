@@ -23,11 +23,12 @@ ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerL
       work_guard_(boost::asio::make_work_guard(loop_)),
       tick_timer_(loop_),
       telemetry_(options_.index, logger),
-      network_(options_.node.shards, {routes_.to_shard,
-                                      [this](ClientId client, ClientReply&& reply) {
-                                        on_reply(client, std::move(reply));
-                                      },
-                                      routes_.to_operator, &peers}),
+      network_(
+          options_.node.shards,
+          {routes_.to_shard,
+           [this](ClientId client, ClientReply&& reply) { on_reply(client, std::move(reply)); },
+           routes_.to_operator, &peers,
+           [this](const Broadcast& message) { return options_.redis_node->receive(message); }}),
       disk_(std::make_unique<RocksDisk>(store,
                                         [this, &store](std::vector<DiskEvent> events) {
                                           post_disk_events(std::move(events), store.read_pool());

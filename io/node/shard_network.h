@@ -30,6 +30,8 @@ class ShardNetwork final : public Network {
     std::function<void(ClusterChangeReply reply)> to_operator = {};
     // The connections to other nodes. If null, messages to other nodes are dropped.
     PeerLinkPool* peers = nullptr;
+    // Executes a broadcast on this node, and returns its result.
+    std::function<std::string(const Broadcast& message)> to_sessions = {};
   };
 
   ShardNetwork(uint16_t shards, Routes routes) : routes_(std::move(routes)), outboxes_(shards) {}
@@ -40,6 +42,7 @@ class ShardNetwork final : public Network {
   void set_peers(const PeerDirectory& peers) override;
   void send_local(Envelope&& envelope) override;
   void reply(ClientId client, ClientReply&& reply) override;
+  void deliver_broadcast(const Broadcast& message) override;
   void reply_to_operator(ClusterChangeReply&& reply) override;
 
   bool has_messages() const { return has_local_messages_ || !peers_to_flush_.empty(); }

@@ -1,6 +1,7 @@
 #include "io/redis/redis_connection.h"
 
 #include <algorithm>
+#include <boost/asio/post.hpp>
 #include <chrono>
 
 #include "core/redis/job.h"
@@ -15,6 +16,8 @@ namespace {
 constexpr uint64_t kLargeRedisBytes = 64u << 10;
 // The reply bytes that one connection may buffer. Beyond this, large results of reads are rejected.
 constexpr uint64_t kMaxHeldReplyBytes = 192u << 20;
+
+constexpr size_t kMessageBatchBytes = 32u << 10;
 
 // A web page can make a browser send an HTTP request whose body consists of inline commands.
 bool looks_like_http(std::string_view name) {
@@ -49,6 +52,16 @@ uint64_t RedisConnection::wall_us() const {
   return uint64_t(std::chrono::duration_cast<std::chrono::microseconds>(now).count());
 }
 
+uint64_t RedisConnection::monotonic_us() const { return steady_us(); }
+
+std::function<void()> RedisConnection::make_waker() {
+  return [&loop = shared_->loop, weak = weak_from_this()] {
+    boost::asio::post(loop, [weak] {
+      if (const std::shared_ptr<ServerConnection> connection = weak.lock()) connection->resume();
+    });
+  };
+}
+
 std::optional<ClientError> RedisConnection::log_in(const Credentials& credentials) {
   std::optional<ClientError> error = login_.log_in(credentials);
   if (error) shared_->metrics.on_login_failed(Protocol::kRedis);
@@ -80,6 +93,7 @@ void RedisConnection::handle_input() {
     in_.consume(parser_.consumed_bytes());
     if (!parser_.arguments().empty()) start_command();
   }
+  if (session_.is_subscriber) send_messages();
   update_held_bytes();
   // A job whose replies all came from the cache yields to the other connections.
   if (session_.has_ready_jobs()) shared_->resume_queue.add(*this);
@@ -125,6 +139,19 @@ void RedisConnection::fail_and_close(std::string_view error) {
 }
 
 // ---- output ----
+
+// The backlog stays in the broker, where subscribers share it. Each completed write takes more.
+void RedisConnection::send_messages() {
+  const size_t before = out_.size();
+  const char* reason = session_.take_messages(kMessageBatchBytes, &out_);
+  if (out_.size() > before + 2 * kMessageBatchBytes && !try_make_room())
+    reason = "too many large messages are buffered";
+  if (!reason) return;
+  shared_->metrics.on_connection_rejected(Protocol::kRedis);
+  login_.record_rejection(login_.user(), "subscribe", "",
+                          std::string("the subscriber was disconnected: ") + reason);
+  close();
+}
 
 void RedisConnection::respond(uint32_t command_id, std::string_view reply) {
   const uint32_t newest = ring_.newest_number();
@@ -180,6 +207,7 @@ void RedisConnection::finish() {
 
 void RedisConnection::on_closed() {
   server_state_.node->remove_client(session_.client.id);
+  session_.end_subscriptions();
   session_.disconnect();
   update_held_bytes();
   // The session may be on the call stack, if its request caused another connection to evict it.
@@ -188,6 +216,7 @@ void RedisConnection::on_closed() {
 
 void RedisConnection::resume_closed() {
   session_.resume_jobs();
+  session_.end_subscriptions();
   update_held_bytes();
   if (session_.has_ready_jobs()) shared_->resume_queue.add(*this);
 }

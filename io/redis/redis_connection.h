@@ -74,6 +74,11 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
     return shared_->access.authenticator.configuration();
   }
   uint64_t wall_us() const override;
+  uint64_t monotonic_us() const override;
+  void with_services(absl::FunctionRef<void(redis::NodeServices&)> use) override {
+    server_state_.node->with_services(use);
+  }
+  std::function<void()> make_waker() override;
   uint64_t random() override { return server_state_.random(); }
   UserId user() const override { return login_.user(); }
   std::optional<ClientError> log_in(const Credentials& credentials) override;
@@ -81,8 +86,9 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   ClientError reject_unauthenticated(std::string_view command) override {
     return login_.reject_unauthenticated(std::string(command));
   }
-  std::optional<ClientError> authorize_admin(std::string_view command) override {
-    return login_.authorize(Permission::kAdmin, std::string(command));
+  std::optional<ClientError> authorize(Permission permission, std::string_view bucket,
+                                       std::string_view command) override {
+    return login_.authorize(permission, std::string(command), bucket);
   }
   void audit_reply(const std::string& bucket, ClientReply* reply) override {
     login_.audit_reply(login_.user(), reply->operation, bucket, reply);
@@ -99,6 +105,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
     return server_state_.node->set_parameter(name, value);
   }
 
+  void send_messages();
   bool parse_next();
   void start_command();
   uint32_t push_command(const redis::Command* command, size_t bytes);

@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "io/metrics/metrics_process.h"
@@ -46,6 +47,14 @@ std::vector<redis::ClientInfo> RedisNodeState::clients() const {
   all.reserve(clients_.size());
   for (const auto& [id, client] : clients_) all.push_back(client);
   return all;
+}
+
+std::string RedisNodeState::receive(const Broadcast& message) {
+  const std::lock_guard lock(services_mutex_);
+  const uint64_t now_us = steady_us();
+  if (message.follows_loss)
+    services_.broker.record_loss(now_us - std::min(now_us, message.previous_age_us));
+  return services_.execute(message.command);
 }
 
 std::map<std::string, std::string> RedisNodeState::parameters() const {

@@ -1,5 +1,5 @@
-// Node-wide state shared by all Redis connections: the client list and the CONFIG SET parameters.
-// Thread-safe.
+// Node-wide state shared by all Redis connections: the client list, the CONFIG SET parameters,
+// the subscriptions and the cached scripts. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/api/messages.h"
 #include "core/redis/session_host.h"
 
 namespace vordb::io {
@@ -32,12 +33,22 @@ class RedisNodeState {
   // Returns false if too many parameters are set.
   bool set_parameter(const std::string& name, std::string_view value);
 
+  void with_services(absl::FunctionRef<void(redis::NodeServices&)> use) {
+    const std::lock_guard lock(services_mutex_);
+    use(services_);
+  }
+  // Executes a command from another node, and returns its result.
+  std::string receive(const Broadcast& message);
+
  private:
   const std::string version_;
   const std::string node_id_;
   const uint64_t started_us_;
   std::atomic<uint16_t> port_ = 0;
   std::atomic<uint64_t> last_client_id_ = 0;
+
+  std::mutex services_mutex_;
+  redis::NodeServices services_;
 
   mutable std::mutex mutex_;
   std::map<uint64_t, redis::ClientInfo> clients_;

@@ -152,6 +152,13 @@ class Node:
     def request(self, *arguments, **options):
         return request(self.http_port, *arguments, **options)
 
+    def metric(self, name, label=""):
+        """Returns the sum of the metric's series that have `label`, such as 'protocol="redis"'."""
+        lines = [line for line in self.request("GET", "/metrics").text.splitlines()
+                 if line.startswith((name + " ", name + "{"))]
+        self.test.assertTrue(lines, f"there is no metric {name}")
+        return sum(float(line.split()[-1]) for line in lines if label in line)
+
     def cli_command(self, *arguments):
         return [BIN_DIR / "vordb-cli", "--http-port", self.http_port, "--tcp-port", self.tcp_port, *arguments]
 

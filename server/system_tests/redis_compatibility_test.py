@@ -31,6 +31,14 @@ VALUES = {
     "count": [0, 100, 100, "x", -2**63],
     "pattern": ["*", "?", "[a-b]", "[^a]", "*a*", "\\a", "[", "{*", "", "[b-a]", "a\\", "[\\]x]"],
     "condition": ["NX", "XX", "gt", "LT", "GET"],
+    "script": ["return {KEYS, ARGV, 1.9, true, false, {ok = 'a'}, {err = 'b c'}, nil, 1}", "return x", "x = 1", "return +",
+               "error('a')", "error({err = 'MINE a'})", "return redis.error_reply(ARGV[1] and 'a')", "return redis.call()",
+               "return redis.call('nosuch')", "return redis.pcall('get')", "return redis.sha1hex(ARGV[1] or '')",
+               "redis.call('set', KEYS[1], 0.1) redis.call('sadd', KEYS[1], 1)", "return {double = 1.5}",
+               "return {pcall(redis.call, 'incr', KEYS[1])}", "redis.setresp(3) return {true, {map = {a = 1}}, {set = {b = 1}}}",
+               "redis.setresp(3) return redis.call('hgetall', KEYS[1]).map.x", "return redis.call('multi')",
+               "return cjson.encode({1.5, {}, {a = '/\\n'}, cjson.decode('[null, {\"b\": 1e2}]')})",
+               "return bit.tohex(bit.bxor(5, 3), 2)", "#!lua flags=no-writes\nreturn redis.call('del', KEYS[1])"],
     "numkeys": [1, 2, 2, 0, 3, "x"],
 }
 # Lowercase words are kinds of arguments. Each argument in brackets is omitted half of the time.
@@ -54,12 +62,15 @@ HSET key member value; HSET key member value member value; HMSET key member valu
 HGET key member; HMGET key member [member]; HDEL key member [member]; HEXISTS key member; HLEN key; HSTRLEN key member
 HKEYS key; HVALS key; HGETALL key; HSCAN key 0 COUNT count MATCH pattern; HRANDFIELD key count [WITHVALUES]; HRANDFIELD key [-2]
 HINCRBY key member integer; HINCRBY key member integer; HINCRBYFLOAT key member float
-PING [value]; ECHO value; NOSUCH [value] [value]; CLIENT SETNAME value; CLIENT GETNAME; CLIENT NOSUCH; CONFIG NOSUCH
+RENAME key key; RENAMENX key key; EVAL script 1 key [value]; EVAL script 1 key; EVAL_RO script 1 key; SCRIPT LOAD script
+PUBLISH key value; PUBSUB NUMSUB [key]; PING [value]; ECHO value; NOSUCH [value] [value]; CLIENT SETNAME value; CLIENT GETNAME; CLIENT NOSUCH; CONFIG NOSUCH
 COMMAND GETKEYS MSET key value key value; FUNCTION FLUSH; EXEC; DISCARD
 """
 TEMPLATES = [part.split() for line in TEMPLATES.splitlines() for part in line.split(";") if part]
 UNORDERED = {"KEYS", "SMEMBERS", "SRANDMEMBER", "SPOP", "SINTER", "SUNION", "SDIFF", "HKEYS", "HVALS", "HRANDFIELD",
              "HGETALL", "SCAN", "SSCAN", "HSCAN"}
+SCRIPTED = {"GET", "SET", "GETDEL", "APPEND", "INCR", "TYPE", "EXPIREAT", "SADD", "SREM", "SCARD", "SMISMEMBER", "HSET",
+            "HMGET", "HDEL", "HINCRBY", "HLEN"}
 RELATIVE_TIMES = {"TTL": 1, "EXPIRETIME": 1, "PTTL": 1000, "PEXPIRETIME": 1000}
 
 
@@ -73,12 +84,19 @@ def random_command(rng, key=None):
     return command
 
 
+def in_script(rng, command):
+    """Sometimes returns an EVAL that calls the command, if that has one key and a predictable reply."""
+    if rng.random() > 0.15 or command[0] not in SCRIPTED or len(command) < 2:
+        return command
+    return ["EVAL", "return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))", 1, command[1], command[0], *command[2:]]
+
+
 def random_batch(rng):
     """Returns one command, a pipeline on one key, or a transaction."""
     key, choice = rng.choice(VALUES["key"]), rng.random()
     if choice < 0.85:
-        return [random_command(rng)]
-    commands = [random_command(rng, key if choice < 0.96 else None) for _ in range(rng.randint(0, 5))]
+        return [in_script(rng, random_command(rng))]
+    commands = [in_script(rng, random_command(rng, key if choice < 0.96 else None)) for _ in range(rng.randint(0, 5))]
     commands = [command for command in commands if command[0] not in ("EXEC", "DISCARD")]
     return commands if choice < 0.9 else [["MULTI"], *commands, [rng.choice(["EXEC"] * 9 + ["DISCARD"])]]
 
@@ -151,10 +169,11 @@ class CompatibilityTest(RedisTest):
         for protocol in 2, 3:
             self.compare([node.redis_port], protocol, COMMANDS)
 
-    def test_random_commands_through_three_nodes_with_overlapping_quorums(self):
+    def test_random_commands_through_three_nodes(self):
         nodes = self.start_cluster(3, "--durability", "buffered")
         nodes[0].cli("bucket", "create", "redis-2", "--type", "redis", "--consistency", "consistent")
-        self.compare([node.redis_port for node in nodes], 2, COMMANDS // 4)
+        for protocol in 2, 3:  # also the numbers of the databases
+            self.compare([node.redis_port for node in nodes], protocol, COMMANDS // 4)
 
     def test_malformed_and_inline_requests(self):
         (node,) = self.start_cluster(1)
@@ -174,7 +193,8 @@ class CompatibilityTest(RedisTest):
         self.assertEqual(len(commands), ours.call("COMMAND", "COUNT"))
         for name, arity, flags, *key_positions in (command[:6] for command in commands):
             (expected,) = theirs.call("COMMAND", "INFO", name)
-            self.assertEqual((name, arity, b"write" in flags, key_positions),
+            # Redis does not classify a script as a write.
+            self.assertEqual((name, arity, b"write" in flags and not name.startswith(b"eval"), key_positions),
                              (name, expected[1], b"write" in expected[2], expected[3:6]))
 
 

@@ -10,7 +10,8 @@ from redis_harness import RedisTest
 
 SOURCE_URL = "http://deb.debian.org/debian/pool/main/r/redis/redis_7.0.15.orig.tar.gz"
 SOURCE_SHA256 = "4b1dc4ee6d622a09fff9c6777191209750fb5e5a725ef78ea012d6eef4c22982"
-UNITS = ["type/string", "type/incr", "type/hash", "type/set", "expire", "keyspace", "scan", "quit"]
+UNITS = ["type/string", "type/incr", "type/hash", "type/set", "expire", "keyspace", "scan", "quit",
+         "scripting", "pubsub"]
 EXCLUDED_TAGS = ["needs:repl", "needs:debug", "needs:save", "needs:reset", "needs:config-maxmemory",
                  "needs:config-resetstat", "needs:pfdebug", "slow"]
 MINIMUM_PASSED = 285
@@ -23,6 +24,9 @@ class ExternalTest(RedisTest):
         run("curl", "-fsSL", "-o", archive, SOURCE_URL)
         self.assertEqual(hashlib.sha256(archive.read_bytes()).hexdigest(), SOURCE_SHA256)
         run("tar", "-xf", archive, "-C", self.directory)
+        # The unit runs its tests first as functions, which VorDB does not have, and then as scripts.
+        scripting = self.directory / "redis-7.0.15/tests/unit/scripting.tcl"
+        scripting.write_text(scripting.read_text().replace("foreach is_eval {0 1}", "foreach is_eval {1}"))
         (node,) = self.start_cluster(1, "--durability", "buffered")
         OUT_DIR.mkdir(parents=True, exist_ok=True)
         passed = 0
@@ -42,8 +46,6 @@ class ExternalTest(RedisTest):
         program = shutil.copy(SOURCE_DIR / "server/system_tests/redis_clients.mjs", self.directory)
         for size in 1, 3:
             nodes = self.start_cluster(size, prefix=f"of{size}-")
-            if size > 1:
-                nodes[0].cli("bucket", "create", "redis-0", "--type", "redis", "--consistency", "consistent")
             run("node", program, nodes[0].redis_port, nodes[-1].redis_port, timeout=60)
 
 

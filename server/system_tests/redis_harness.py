@@ -4,6 +4,8 @@ import shutil
 import socket
 import socketserver
 import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import Node, SystemTest, free_port, wait_until
 
@@ -32,11 +34,11 @@ class Client:
         if not line.endswith(b"\r\n"):
             raise ConnectionResetError("the server closed the connection")
         kind, text = chr(line[0]), line[1:-2]
-        if kind in "$=*~%" and text == b"-1" or kind == "_":
+        if kind in "$=*~%>" and text == b"-1" or kind == "_":
             return kind, None
         if kind in "$=":
             return kind, self.input.read(int(text) + 2)[:-2]
-        if kind in "*~%":
+        if kind in "*~%>":
             return kind, [self.read() for _ in range(int(text) * (2 if kind == "%" else 1))]
         return kind, int(text) if kind == ":" else text
 
@@ -72,7 +74,44 @@ def encode_reply(reply):
     return kind.encode() + (b"%d" % content if kind == ":" else content) + b"\r\n"
 
 
+class Workers:
+    """Threads that call `work` repeatedly for the duration of a `with` block, which raises their errors."""
+
+    def __init__(self, count, work):
+        self.is_running, self.pool = True, ThreadPoolExecutor(count)
+        self.results = [self.pool.submit(self.repeat, work) for _ in range(count)]
+
+    def repeat(self, work):
+        while self.is_running:
+            work()
+
+    def __enter__(self):
+        pass
+
+    def __exit__(self, *_):
+        self.is_running = False
+        self.pool.shutdown()
+        for result in self.results:
+            result.result()
+
+
 class RedisTest(SystemTest):
+    @staticmethod
+    def fallbacks(nodes):
+        return sum(node.metric("vordb_redis_fallbacks_total") for node in nodes)
+
+    def restart_one_by_one(self, nodes):
+        """Performs a rolling restart, and returns the number of fallbacks that the nodes have counted."""
+        fallbacks = 0
+        for node in nodes:
+            time.sleep(1)
+            fallbacks += self.fallbacks([node])
+            node.process.terminate()
+            self.assertEqual(node.process.wait(), 0)
+            self.start_nodes([node])
+        time.sleep(1)
+        return fallbacks + self.fallbacks(nodes)
+
     def connect(self, port, **options):
         client = Client(port, **options)
         self.addCleanup(client.close)

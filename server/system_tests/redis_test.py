@@ -38,9 +38,6 @@ assert not first.has_key("user")
 class ClientTest(RedisTest):
     def check_clients(self, size):
         nodes = self.start_cluster(size)
-        if size > 1:
-            for name in "redis-0", "redis-1":
-                nodes[0].cli("bucket", "create", name, "--type", "redis", "--consistency", "consistent")
         first, last = nodes[0].redis_port, nodes[-1].redis_port
 
         self.assertEqual(run("redis-cli", "-p", first, input="SET a 1 EX 100\nINCRBY a 2\n"), "OK\n3\n")

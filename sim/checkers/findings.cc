@@ -73,6 +73,7 @@ const char* to_string(Property property) {
                                                          "redis_sequential",
                                                          "redis_linearizable",
                                                          "redis_no_disruption",
+                                                         "redis_publish_order",
                                                          "redis_summaries",
                                                          "timeline_expectations",
                                                          "timeline_steps_run",

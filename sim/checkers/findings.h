@@ -81,6 +81,7 @@ enum class Property : uint8_t {
   kRedisSequential,          // I4
   kRedisLinearizable,
   kRedisNoDisruption,
+  kRedisPublishOrder,
   kRedisSummaries,  // a Redis key's stored metadata agrees with its contents
   kTimelineExpectations,
   kTimelineStepsRun,

@@ -151,6 +151,9 @@ const char* describe_property(Property property) {
     case Property::kRedisNoDisruption:
       return "If nodes only restart, upgrade, join and leave, no Redis command fails or falls "
              "back.";
+    case Property::kRedisPublishOrder:
+      return "A node receives a connection's published messages at most once and in order, and "
+             "detects each loss.";
     case Property::kRedisSequential:
       return "With W+R > N, a Redis key with one client behaves as it would on a single server.";
     case Property::kRedisSummaries:

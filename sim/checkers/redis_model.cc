@@ -156,6 +156,7 @@ std::string RedisModel::describe() const {
 RedisValue RedisModel::run(const RedisCommand& command) {
   const std::string& name = command[0];
   if (name == "ECHO") return resp::bulk(command[1]);
+  if (name == "EVAL") return run_script(command);
   if (std::optional<RedisValue> reply = run_on_several_keys(command)) return *reply;
   if (std::optional<RedisValue> reply = run_on_any_type(command)) return *reply;
   const Type type = name[0] == 'H'                    ? Type::kHash
@@ -170,6 +171,22 @@ RedisValue RedisModel::run(const RedisCommand& command) {
   RedisValue reply = run_on_members(command, key);
   if (key.members.empty()) keys_.erase(command[1]);
   return reply;
+}
+
+RedisValue RedisModel::run_script(const RedisCommand& command) {
+  const std::string &key = command[3], &argument = command[4];
+  if (command[1] == kCallScript) {
+    RedisCommand call{argument, key};
+    call.insert(call.end(), command.begin() + 5, command.end());
+    return run(call);
+  }
+  const bool is_lock = command[1] == kLockScript;
+  RedisValue value = is_lock ? run({"GET", key}) : run({"HGET", key, argument});
+  if (value.type == '-') return value;
+  if (is_lock)
+    return value.text == argument ? run({"DEL", key}) : run({"SET", key, argument, "NX"});
+  run({"HDEL", key, argument});
+  return run({"HINCRBY", key, "f" + (value.type == '_' ? "0" : value.text), "1"});
 }
 
 std::optional<RedisValue> RedisModel::run_on_several_keys(const RedisCommand& command) {

@@ -37,6 +37,18 @@ struct RedisValue {
 
 class RedisModel {
  public:
+  // The Lua scripts that EVAL accepts. They contain no spaces, for split_redis_commands().
+  // Calls the command in the arguments on the key.
+  static constexpr const char* kCallScript = "return\tredis.call(ARGV[1],KEYS[1],unpack(ARGV,2))";
+  // Deletes the key if its value is the argument, and otherwise sets it if it is absent.
+  static constexpr const char* kLockScript =
+      "if\tredis.call('GET',KEYS[1])==ARGV[1]\tthen\treturn\tredis.call('DEL',KEYS[1])\tend\t"
+      "return\tredis.call('SET',KEYS[1],ARGV[1],'NX')";
+  // Removes a field, and increments the one that its value names.
+  static constexpr const char* kFollowScript =
+      "local\tvalue=redis.call('HGET',KEYS[1],ARGV[1])or'0'\tredis.call('HDEL',KEYS[1],ARGV[1])"
+      "return\tredis.call('HINCRBY',KEYS[1],'f'..value,1)";
+
   // Executes a command, or queues it after MULTI. The arguments must be valid.
   RedisValue execute(const RedisCommand& command);
   // Discards the open transaction, if any.
@@ -57,6 +69,7 @@ class RedisModel {
   };
 
   RedisValue run(const RedisCommand& command);
+  RedisValue run_script(const RedisCommand& command);
   // These return nullopt if the command is not in their group.
   std::optional<RedisValue> run_on_any_type(const RedisCommand& command);
   std::optional<RedisValue> run_on_several_keys(const RedisCommand& command);

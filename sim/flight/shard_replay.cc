@@ -222,6 +222,7 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
   void set_peers(const PeerDirectory&) override {}
   void send_local(Envelope&& envelope) override { observer_->on_send_local(envelope); }
   void reply(ClientId client, ClientReply&& reply) override { observer_->on_reply(client, reply); }
+  void deliver_broadcast(const Broadcast&) override {}
   void reply_to_operator(ClusterChangeReply&&) override {}
 
   void commit(ActorId actor, OpId op, Batch batch) override {

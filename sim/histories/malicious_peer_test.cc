@@ -170,6 +170,7 @@ class Cluster {
         harness.run_for(50);
       }
       harness.submit(node, make_request(Operation::kListKeys, "one", ""));
+      harness.submit(node, make_request(Operation::kRedisBroadcast, "", ""));
       harness.run_for(300);
     }
   }

@@ -50,6 +50,11 @@ constexpr MessageSpec vnode_reply(Body body, const Cells& cells) {
   return with_cells(with_cells(with_dispatch_checks(row), {{}, {}, {S::kNoOperation}}), cells);
 }
 
+constexpr MessageSpec between_coordinators(Body body) {
+  const MessageSpec row{false, int(body), ActorKind::kCoordinator, ActorKind::kCoordinator, {}};
+  return with_cells(with_dispatch_checks(row), {{S::kBroadcaster}, {}, {S::kFromSelf}});
+}
+
 constexpr MessageSpec between_vnodes(Body body, const Cells& cells) {
   const MessageSpec row{false, int(body), ActorKind::kVnode, ActorKind::kVnode, {}};
   const Cells unreachable = {{},
@@ -175,6 +180,10 @@ constexpr std::array<MessageSpec, kMessageTypeCount> kTable = {
     vnode_reply(
         Body::kAck,
         {{S::kRepairingOwner, S::kMutating, S::kCollecting, S::kWritingBack}, {}, {S::kWaiting}}),
+
+    // ---- between coordinators
+    between_coordinators(Body::kBroadcast),
+    between_coordinators(Body::kBroadcastReply),
 
     // ---- membership
     paxos_message(Inner::kPrepare),

@@ -77,6 +77,7 @@ TEST_CASE("message table: the receiver matches the dispatch target") {
 
 TEST_CASE("message table: the sender and receiver match the fields of the body") {
   for (const MessageSpec& row : message_table()) {
+    if (row.from == ActorKind::kCoordinator && row.to == row.from) continue;  // a broadcast
     const Descriptor* type = body_type(row);
     const bool is_request = !row.is_cluster && type->FindFieldByName("origin") != nullptr;
     const bool is_reply = !row.is_cluster && type->FindFieldByName("op") != nullptr;
@@ -119,8 +120,9 @@ TEST_CASE("message table: only requests can be rejected") {
       rejected = rejected || effect == Handling::kRejected;
     const pb::PeerMessage message = with_body(row);
     const pb::ClusterMessage& inner = message.cluster_message();
-    const bool is_request = row.from == ActorKind::kCoordinator || message.has_scrub_request() ||
-                            message.has_snapshot_pull() || inner.has_join();
+    const bool is_request = (row.from == ActorKind::kCoordinator && row.to != row.from) ||
+                            message.has_scrub_request() || message.has_snapshot_pull() ||
+                            inner.has_join();
     CHECK_MESSAGE(is_request == rejected, row.name());
   }
 }

@@ -275,6 +275,9 @@ void SimNode::deliver_remote(const std::string& address, PeerBytes message) {
   host_->send_to_peer(number_, address, std::move(message));
 }
 
+// Queries need the Redis sessions' shared state, which is not simulated.
+void SimNode::deliver_broadcast(const Broadcast& message) { host_->on_broadcast(number_, message); }
+
 void SimNode::deliver_operator_reply(ClusterChangeReply&& reply) {
   host_->on_operator_response(number_, std::move(reply));
 }

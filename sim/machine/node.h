@@ -62,6 +62,7 @@ class NodeHost {
   // Takes the payload of a kPeerMessage event; nullopt if it was lost. Call once per event.
   virtual std::optional<PeerBytes> take_peer_message(const Event& event) = 0;
   virtual void on_redis_reply(uint32_t client, uint32_t tag, const ClientReply& reply) = 0;
+  virtual void on_broadcast(uint32_t node, const Broadcast& message) = 0;
   // Reports that a node has counted a fallback (Telemetry::record_fallback).
   virtual void on_fallback(uint32_t node, uint64_t key_hash) = 0;
   virtual void on_operator_response(uint32_t node, ClusterChangeReply&& reply) = 0;
@@ -186,6 +187,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   void deliver_local(Envelope&& envelope, uint64_t at_us) override;
   void deliver_reply(ClientId client, ClientReply reply) override;
   void deliver_operator_reply(ClusterChangeReply&& reply) override;
+  void deliver_broadcast(const Broadcast& message) override;
   void on_send(const pb::PeerMessage& message) override;
   void deliver_remote(const std::string& address, PeerBytes message) override;
 

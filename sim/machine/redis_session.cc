@@ -55,14 +55,19 @@ class SimRedisSession::Host final : redis::SessionHost {
   bool is_ready() const override { return configuration_->epoch != 0; }
   const Configuration& configuration() const override { return *configuration_; }
   uint64_t random() override { return random_.next(); }
+  void with_services(absl::FunctionRef<void(redis::NodeServices&)> use) override { use(services_); }
   UserId user() const override { return kAdminUser; }
 
-  // The simulated clients send no commands that log in or describe the server.
+  // The simulated clients send no commands that log in, subscribe or describe the server.
+  uint64_t monotonic_us() const override { return 0; }
+  std::function<void()> make_waker() override { return {}; }
   uint64_t wall_us() const override { return 0; }
   std::optional<ClientError> log_in(const Credentials&) override { return std::nullopt; }
   void log_out() override {}
   ClientError reject_unauthenticated(std::string_view) override { return {}; }
-  std::optional<ClientError> authorize_admin(std::string_view) override { return std::nullopt; }
+  std::optional<ClientError> authorize(Permission, std::string_view, std::string_view) override {
+    return std::nullopt;
+  }
   void audit_reply(const std::string&, ClientReply*) override {}
   redis::ServerInfo server_info() const override { return {}; }
   void update_client_list(const redis::ClientInfo&) override {}
@@ -74,6 +79,7 @@ class SimRedisSession::Host final : redis::SessionHost {
   Generator random_;
   std::shared_ptr<const Configuration> configuration_;
   Requests requests_;
+  redis::NodeServices services_;
   redis::Session session_;
 };
 

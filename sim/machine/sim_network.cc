@@ -37,6 +37,8 @@ void SimNetwork::reply(ClientId client, ClientReply&& reply) {
   host_->deliver_reply(client, std::move(reply));
 }
 
+void SimNetwork::deliver_broadcast(const Broadcast& message) { host_->deliver_broadcast(message); }
+
 void SimNetwork::reply_to_operator(ClusterChangeReply&& reply) {
   host_->deliver_operator_reply(std::move(reply));
 }

@@ -33,6 +33,7 @@ class SimNetworkHost {
   virtual void deliver_local(Envelope&& envelope, uint64_t at_us) = 0;
   virtual void deliver_reply(ClientId client, ClientReply reply) = 0;
   virtual void deliver_operator_reply(ClusterChangeReply&& reply) = 0;
+  virtual void deliver_broadcast(const Broadcast& /*message*/) {}
   // Observer hook, called before a peer message is sent.
   virtual void on_send(const pb::PeerMessage& /*message*/) {}
   // `address` is host:port.
@@ -60,6 +61,7 @@ class SimNetwork : public Network {
   }
   void send_local(Envelope&& envelope) override;
   void reply(ClientId client, ClientReply&& reply) override;
+  void deliver_broadcast(const Broadcast& message) override;
   void reply_to_operator(ClusterChangeReply&& reply) override;
 
  private:

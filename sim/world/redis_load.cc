@@ -75,7 +75,24 @@ constexpr const char* kLargeSetCommands[] = {"SADD & *;SMEMBERS &", "SADD & *;DE
 constexpr const char* kUncheckedCommands[] = {
     "PEXPIRE @ 1#0",   "PEXPIRE @ 1#00",  "SET @ # PX 1#0",    "SET @ # PX 1#00",
     "SPOP @ #",        "SRANDMEMBER @ #", "HSCAN @ 0 COUNT 2", "INCR @;PEXPIRE @ 1#00",
-    "HRANDFIELD @ -#", "SCAN 0 COUNT 2",  "RANDOMKEY"};
+    "HRANDFIELD @ -#", "SCAN 0 COUNT 2",  "RANDOMKEY",         "RENAME ? ?",
+    "RENAMENX ? ?"};
+
+BroadcastOracle::Process process_of(const SimNode& node) {
+  return {node.number(), node.start_id(), node.shards()[0].node()};
+}
+
+// Returns an EVAL of one of the scripts that RedisModel knows, with placeholders.
+std::string random_script(const ChoiceStream& choices) {
+  constexpr const char* kCalls[] = {"GET",          "DEL",        "INCRBY #", "SET # NX",
+                                    "SADD m# m#",   "SREM m#",    "SMEMBERS", "HGETALL",
+                                    "HINCRBY f# 1", "HDEL f# f#", "HGET f#",  "HSET f# #"};
+  const uint64_t kind = choices.below(Decision::kOperation, std::size(kCalls) + 6);
+  if (kind < std::size(kCalls))
+    return absl::StrCat("EVAL ", RedisModel::kCallScript, " 1 @ ", kCalls[kind]);
+  return kind % 2 == 0 ? absl::StrCat("EVAL ", RedisModel::kLockScript, " 1 @ #")
+                       : absl::StrCat("EVAL ", RedisModel::kFollowScript, " 1 @ f#");
+}
 
 const char* pick_command(const ChoiceStream& choices, std::span<const char* const> commands) {
   return commands[choices.below(Decision::kOperation, commands.size())];
@@ -95,7 +112,9 @@ std::string random_pipeline(const ChoiceStream& choices, bool is_checked) {
   };
   for (uint64_t left = 1 + choices.below(Decision::kRedisCommandCount, 3); left > 0; --left) {
     const uint64_t kind = choices.below(Decision::kOperation, 16);
-    if (kind < 11) {
+    if (kind < 2 && !is_checked) {
+      absl::StrAppend(&text, random_script(choices), ";");
+    } else if (kind < 11) {
       add_commands(1);
     } else if (kind == 11) {
       absl::StrAppend(&text, pick_command(choices, kSetCommands), ";");
@@ -113,7 +132,9 @@ std::string random_operation(const ChoiceStream& choices) {
   std::string text;
   const bool is_transaction = choices.below(Decision::kOperation, 8) == 0;
   for (int left = is_transaction ? 2 : 1; left > 0;) {
-    const std::string_view command = pick_command(choices, kTimelessCommands);
+    const std::string command = choices.below(Decision::kOperation, 5) == 0
+                                    ? random_script(choices)
+                                    : pick_command(choices, kTimelessCommands);
     if (command.find('@') == std::string_view::npos) continue;
     text.append(text.empty() ? "" : ";").append(command);
     --left;
@@ -171,7 +192,9 @@ bool RedisLoad::is_idle() const {
                       [](const Client& client) { return client.connection.has_value(); });
 }
 
-void RedisLoad::step(FaultHost& host, Chooser& chooser, bool is_loading, Findings& findings) {
+void RedisLoad::step(FaultHost& host, Chooser& chooser, uint64_t now_us, bool is_loading,
+                     Findings& findings) {
+  now_us_ = now_us;
   for (const uint32_t machine : host.machines_in_service()) {
     max_transaction_members_ =
         std::min(max_transaction_members_, host.machine(machine).knobs().max_step_entries);
@@ -260,6 +283,8 @@ RedisLoad::Connection RedisLoad::plan_connection(const ChoiceStream& choices, ui
   const size_t database = choices.below(Decision::kBucket, kCheckedDatabases + 1);
   const bool is_checked = database < kCheckedDatabases;
   if (is_checked && !is_created_[database]) return {Action::kCreate, database};
+  if (!is_checked && choices.below(Decision::kOperation, 2) == 0)
+    return {Action::kPublish, database};
   const Bucket* bucket = configuration.bucket(redis::database_name(int(database)));
   if (is_checked && bucket && max_transaction_members_ >= kMinStepEntries &&
       choices.below(Decision::kKey, 4) == 0) {
@@ -303,7 +328,13 @@ RedisLoad::Connection RedisLoad::plan_updates(const ChoiceStream& choices, size_
   return {Action::kTally, tallies_[tally].database, tally, split_redis_commands(text)};
 }
 
-void RedisLoad::begin_audit(Findings& findings) {
+void RedisLoad::begin_audit(FaultHost& host, Findings& findings) {
+  broadcasts_.check_at_end(
+      [&](const BroadcastOracle::Process& process) {
+        const SimNode& node = host.machine(process.machine);
+        return node.is_up() && process_of(node) == process && node.shards()[0].is_ready();
+      },
+      findings);
   contended_keys_.retire_all(findings);
   for (size_t tally = 0; tally < tallies_.size(); ++tally) unaudited_tallies_.push_back(tally);
 }
@@ -312,10 +343,16 @@ void RedisLoad::connect(SimNode& node, uint32_t client, const ChoiceStream& choi
   Connection& connection = *clients_[client].connection;
   connection.node = node.number();
   connection.start_id = node.start_id();
-  if (connection.action == Action::kCreate) {
+  if (connection.action == Action::kCreate || connection.action == Action::kPublish) {
     ClientRequest request;
-    request.operation = Operation::kCreateBucket;
-    request.config = config_of(connection.database);
+    if (connection.action == Action::kCreate) {
+      request.operation = Operation::kCreateBucket;
+      request.config = config_of(connection.database);
+    } else {
+      request.operation = Operation::kRedisBroadcast;
+      connection.operation = broadcasts_.begin({process_of(node), client, now_us_});
+      request.value = std::to_string(connection.operation);
+    }
     connection.requests_in_flight = 1;
     return node.submit_redis_request(first_connection_ + client, 0, std::move(request));
   }
@@ -370,6 +407,8 @@ void RedisLoad::record_reply(FaultHost& host, Chooser& chooser, uint32_t connect
   if (connection.replies_until_disconnect > 0) --*connection.replies_until_disconnect;
   if (connection.action == Action::kCreate) {
     is_created_[connection.database] |= !has_failed || reply.error.code == ErrorCode::kBucketExists;
+  } else if (connection.action == Action::kPublish) {
+    if (!has_failed) expect_publication(host, connection);
   } else {
     run_session(host.machine(connection.node), client, {nullptr, false, tag, reply});
   }
@@ -379,6 +418,30 @@ void RedisLoad::record_reply(FaultHost& host, Chooser& chooser, uint32_t connect
   const ContendedKeys::KeyId key = connection.contended_key;
   end_connection(clients_[client], false, findings);
   if (is_contended) continue_contention(host, chooser, client, key);
+}
+
+void RedisLoad::expect_publication(FaultHost& host, const Connection& connection) {
+  const std::vector<Shard>& sender = host.machine(connection.node).shards();
+  for (const uint32_t machine : host.machines_in_service()) {
+    const SimNode& node = host.machine(machine);
+    if (machine == connection.node || !node.is_up()) continue;
+    const auto knows_receiver = [&](const Shard& shard) {
+      return shard.configuration()->cluster_id == node.shards()[0].configuration()->cluster_id &&
+             shard.configuration()->is_member(node.shards()[0].node());
+    };
+    if (std::all_of(sender.begin(), sender.end(), knows_receiver))
+      broadcasts_.expect(connection.operation, process_of(node));
+  }
+}
+
+void RedisLoad::record_broadcast(FaultHost& host, uint32_t machine, const Broadcast& message,
+                                 uint64_t now_us, Findings& findings) {
+  const BroadcastOracle::Process receiver = process_of(host.machine(machine));
+  // The sender's clock may run fast.
+  if (message.follows_loss)
+    broadcasts_.record_loss(receiver, now_us - std::min(now_us, message.previous_age_us / 10 * 9));
+  if (!message.command.empty())
+    broadcasts_.record_delivery(std::stoull(message.command), receiver, findings);
 }
 
 void RedisLoad::record_fallback(FaultHost& host, uint32_t machine, uint64_t key_hash,

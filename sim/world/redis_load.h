@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/checkers/broadcast_oracle.h"
 #include "sim/checkers/findings.h"
 #include "sim/checkers/redis_oracle.h"
 #include "sim/machine/redis_session.h"
@@ -33,22 +34,26 @@ class RedisLoad {
   explicit RedisLoad(const Scenario& scenario);
 
   // Ends the connections whose node has crashed. If `is_loading`, idle clients may connect.
-  void step(FaultHost& host, Chooser& chooser, bool is_loading, Findings& findings);
+  void step(FaultHost& host, Chooser& chooser, uint64_t now_us, bool is_loading,
+            Findings& findings);
   // Passes the coordinator's reply to the session that sent the request with `tag`.
   void record_reply(FaultHost& host, Chooser& chooser, uint32_t connection, uint32_t tag,
                     const ClientReply& reply, Findings& findings);
   // Records that a node has counted a fallback. `key_hash` is 0 for a listing.
   void record_fallback(FaultHost& host, uint32_t machine, uint64_t key_hash, uint64_t now_us,
                        Findings& findings);
+  void record_broadcast(FaultHost& host, uint32_t machine, const Broadcast& message,
+                        uint64_t now_us, Findings& findings);
   // Records that a disk was lost, so that writes acknowledged with W = 1 may be lost too.
   void record_disk_loss(Findings& findings);
   // Starts to read the tally keys. Called once the cluster has converged.
-  void begin_audit(Findings& findings);
+  void begin_audit(FaultHost& host, Findings& findings);
   bool is_idle() const;
 
  private:
   // A connection creates a database, uses one of the four kinds of keys, reads a whole contended
-  // key, reads and deletes a tally key in a transaction, or makes the final read of a tally key.
+  // key, reads and deletes a tally key in a transaction, makes the final read of a tally key, or
+  // publishes a message.
   enum class Action : uint8_t {
     kCreate,
     kShared,
@@ -57,7 +62,8 @@ class RedisLoad {
     kContended,
     kSnapshot,
     kDrain,
-    kAudit
+    kAudit,
+    kPublish
   };
   static constexpr size_t kCheckedDatabases = 3;
 
@@ -71,7 +77,7 @@ class RedisLoad {
     size_t tally = 0;  // index into `tallies_`
     std::vector<RedisCommand> commands = {};
     ContendedKeys::KeyId contended_key = 0;
-    uint64_t operation = 0;  // its ID in the history of `contended_key`
+    uint64_t operation = 0;  // its ID in the history of `contended_key`, or the message's number
     uint32_t node = 0;
     uint32_t start_id = 0;  // identifies the node's process, to detect a restart
     std::optional<SimRedisSession> session = {};
@@ -98,6 +104,7 @@ class RedisLoad {
   Connection plan_tally(const ChoiceStream& choices, size_t database);
   Connection plan_updates(const ChoiceStream& choices, size_t tally);
   void connect(SimNode& node, uint32_t client, const ChoiceStream& choices);
+  void expect_publication(FaultHost& host, const Connection& connection);
   void run_session(SimNode& node, uint32_t client, SimRedisSession::Event event);
   void end_connection(Client& client, bool has_crashed, Findings& findings);
 
@@ -108,6 +115,8 @@ class RedisLoad {
   uint64_t max_transaction_members_ = UINT64_MAX;     // the lowest limit of any node so far
   bool has_only_planned_changes_;
   ContendedKeys contended_keys_;
+  BroadcastOracle broadcasts_;
+  uint64_t now_us_ = 0;  // at the last step()
   std::vector<Tally> tallies_;
   // The tally that currently receives updates, by database and kind.
   std::array<std::optional<size_t>, kCheckedDatabases * RedisTally::kKinds> open_tallies_;

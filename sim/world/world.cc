@@ -249,8 +249,8 @@ void World::handle(const Event& event) {
       open_loop_.step(*this, chooser_.stream(StreamKind::kOpenLoop), findings_, now_us_);
       return schedule_load(EventKind::kOpenLoop, OpenLoopLoad::kStepUs);
     case EventKind::kRedisLoad:
-      redis_load_.step(*this, chooser_, phase_ == Phase::kLoad || phase_ == Phase::kPermanentFaults,
-                       findings_);
+      redis_load_.step(*this, chooser_, now_us_,
+                       phase_ == Phase::kLoad || phase_ == Phase::kPermanentFaults, findings_);
       return schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
     case EventKind::kExit:
       return poll_exit(event);
@@ -834,7 +834,7 @@ void World::enter_phase(Phase phase) {
     for (const SimNode* node : serving_nodes()) nodes.push_back(node->number());
     calls = workload_.audit_calls(nodes);
     open_loop_.audit(*this, findings_);
-    redis_load_.begin_audit(findings_);
+    redis_load_.begin_audit(*this, findings_);
   }
   for (SimClient& client : clients_) client.set_mode(mode);
   if (mode == SimClient::Mode::kScript) assign_scripts(std::move(calls));

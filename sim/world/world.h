@@ -130,6 +130,9 @@ class World : public ClientHost,
   void on_redis_reply(uint32_t client, uint32_t tag, const ClientReply& reply) override {
     redis_load_.record_reply(*this, chooser_, client, tag, reply, findings_);
   }
+  void on_broadcast(uint32_t node, const Broadcast& message) override {
+    redis_load_.record_broadcast(*this, node, message, now_us_, findings_);
+  }
   void on_fallback(uint32_t node, uint64_t key_hash) override;
   void on_operator_response(uint32_t node, ClusterChangeReply&& reply) override;
   void on_crash_point(uint32_t node, CrashPoint point) override {

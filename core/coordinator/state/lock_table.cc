@@ -56,7 +56,9 @@ LockRequest locks_for_request(const ClientRequest& request, std::string_view buc
                               bool in_order) {
   using enum LockMode;
   const uint64_t connection = request.connection;
-  if (connection == 0 || request.operation == Operation::kPing) return {};
+  if (connection == 0 || request.operation == Operation::kPing ||
+      request.operation == Operation::kRedisBroadcast)
+    return {};
   if (request.operation == Operation::kListBuckets) {
     return {{{{lock_id(connection, kTable, {}), kBucketTableList}, {}}}};
   }

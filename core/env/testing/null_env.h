@@ -14,6 +14,7 @@ class NullNetwork : public Network {
   void set_peers(const PeerDirectory&) override {}
   void send_local(Envelope&&) override {}
   void reply(ClientId, ClientReply&&) override {}
+  void deliver_broadcast(const Broadcast&) override {}
   void reply_to_operator(ClusterChangeReply&&) override {}
 };
 

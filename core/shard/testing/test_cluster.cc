@@ -39,6 +39,11 @@ void TestCluster::NodeEnv::reply(ClientId client, ClientReply&& reply) {
   cluster_.replies_.emplace(client, std::move(reply));
 }
 
+void TestCluster::NodeEnv::deliver_broadcast(const Broadcast& message) {
+  node_.broadcasts.push_back(message);
+  if (message.query != 0) node_.local_messages.push_back(make_reply(message, "result"));
+}
+
 void TestCluster::NodeEnv::reply_to_operator(ClusterChangeReply&& reply) {
   cluster_.on_change_reply(std::move(reply));
 }

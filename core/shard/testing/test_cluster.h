@@ -36,6 +36,10 @@ class TestCluster {
   bool is_up(size_t node) const { return !at(node).shards.empty(); }
   Shard& shard(size_t node, uint16_t index = 0) { return edit(node).shards.at(index); }
   MemoryDisk& disk(size_t node) { return edit(node).disk; }
+  // The arguments of Network::deliver_broadcast() on this node.
+  const std::vector<Broadcast>& broadcasts(size_t node) const { return at(node).broadcasts; }
+  // The number of Redis commands that any node has counted as a fallback.
+  uint64_t fallbacks() const { return fallbacks_; }
   uint64_t now_ms() const { return now_ms_; }
 
   // Crashes the process if it is running, and starts it from its durable state.
@@ -56,6 +60,7 @@ class TestCluster {
     MemoryDisk disk;
     std::list<Envelope> local_messages;  // between its shards
     PeerDirectory peers;
+    std::vector<Broadcast> broadcasts;
     uint64_t random = 0;
     int64_t clock_error_ms = 0;  // of the wall clock
   };
@@ -78,8 +83,10 @@ class TestCluster {
     void set_peers(const PeerDirectory& peers) override { node_.peers = peers; }
     void send_local(Envelope&& envelope) override;
     void reply(ClientId client, ClientReply&& reply) override;
+    void deliver_broadcast(const Broadcast& message) override;
     void reply_to_operator(ClusterChangeReply&& reply) override;
     void record_violation(std::string_view text) override { cluster_.on_violation(index_, text); }
+    void record_fallback(uint64_t) override { ++cluster_.fallbacks_; }
     void log(LogLevel, std::string_view text) override { cluster_.on_log(index_, text); }
 
     TestCluster& cluster_;
@@ -127,6 +134,7 @@ class TestCluster {
   const Knobs* knobs_;
   std::vector<Cow<Node>> nodes_;
   uint64_t now_ms_ = 1'700'000'000'000;
+  uint64_t fallbacks_ = 0;
   ClientId last_client_ = 0;
   std::set<ClientId> pending_clients_;
   std::map<ClientId, ClientReply> replies_;

@@ -17,6 +17,7 @@
 
 #include "absl/status/status.h"
 #include "core/api/messages.h"
+#include "core/api/script_progress.h"
 #include "core/base/box.h"
 #include "core/base/fields.h"
 #include "core/cluster/config/ring.h"
@@ -69,17 +70,19 @@ struct MutateTask {
   KeyMutation mutation;
   std::vector<crdt::Dot> dots;  // dots assigned so far
   bool is_admitted = false;
-  bool is_purging = false;  // the key has expired, and its old data is being purged first
-  bool is_purged = false;   // that purge has finished
+  bool is_disk_low = false;  // at the time of the admission
+  bool is_purging = false;   // the key has expired, and its old data is being purged first
+  bool is_purged = false;    // that purge has finished
   // A multi-step purge or deletion resumes after this subkey.
   std::optional<std::string> resume_after_subkey;
   uint32_t purge_steps = 0;
   // Monotonic time. Once a dot is assigned, it determines only when progress is reported.
   uint64_t deadline_us = UINT64_MAX;
-  bool is_duplicate = false;  // the message was received before; only resend its result
-  std::string result;         // the response to the client, from the first step
-  VORDB_FIELDS(MutateTask, mutation, dots, is_admitted, is_purging, is_purged, resume_after_subkey,
-               purge_steps, deadline_us, is_duplicate, result)
+  bool is_duplicate = false;        // the message was received before; only resend its result
+  std::string result;               // the response to the client, from the first step
+  Box<ScriptProgress> script = {};  // set once a script has needed more entries
+  VORDB_FIELDS(MutateTask, mutation, dots, is_admitted, is_disk_low, is_purging, is_purged,
+               resume_after_subkey, purge_steps, deadline_us, is_duplicate, result, script)
 };
 
 // The coordinator operation on whose behalf data is replicated. The receiving owner sends the

@@ -89,18 +89,25 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
                                  .resume_after = mutate.resume_after_subkey,
                                  .has_earlier_edits = !mutate.dots.empty(),
                                  .is_sole_owner = vnode.is_sole_owner(),
-                                 .seed = task.load.seed});
-  if (edit.error) {
-    KeyLoader::discard(task);  // the next task must not reuse entries with uncommitted changes
-    return reject(mutate, *std::move(edit.error));
-  }
-  if (!mutate.resume_after_subkey) home_.record_execution(mutation.home_role, mutation.key_hash);
-  if (edit.highest_hlc != Hlc{}) vnode.time.observe(edit.highest_hlc, turn.env.clock.now());
-  if (!edit.result.empty()) mutate.result = std::move(edit.result);
+                                 .seed = task.load.seed,
+                                 .clock = &turn.env.clock,
+                                 .script_cost = mutate.script ? mutate.script->cost : ScriptCost{},
+                                 .allows_blind_writes = vnode.allows_blind_writes(),
+                                 .is_disk_low = mutate.is_disk_low});
   if (edit.expanded_bytes != 0) {
     open_group().expanded_bytes += edit.expanded_bytes;
     turn.background_limits.expansions.charge(edit.expanded_bytes, turn.env.clock.monotonic_us());
   }
+  if (edit.error || edit.next_run) {
+    KeyLoader::discard(task);  // the next task must not reuse entries with uncommitted changes
+    if (edit.error) return reject(mutate, *std::move(edit.error));
+    // A script has needed more entries, and runs again with them.
+    mutate.script = std::move(edit.next_run);
+    return write(task, {});
+  }
+  if (!mutate.resume_after_subkey) home_.record_execution(mutation.home_role, mutation.key_hash);
+  if (edit.highest_hlc != Hlc{}) vnode.time.observe(edit.highest_hlc, turn.env.clock.now());
+  if (!edit.result.empty()) mutate.result = std::move(edit.result);
 
   // 4. Commit the edit with this turn's batch. A no-op stores its result too, because a retry must
   // not affect data that is written later. Results are replicated only with dots, so it gets one.
@@ -153,7 +160,9 @@ bool Writer::try_admit(KeyTask& task) {
   mutate.is_duplicate = mutation.from != 0 &&
                         !state_.requests_.try_record(mutation.from, mutation.shard, mutation.op);
   if (mutate.is_duplicate && mutation.request_token.empty()) return false;
-  if (std::optional<ClientError> error = admission_error(mutation)) {
+  const FreeSpace space = turn.env.disk.free_space();
+  mutate.is_disk_low = space == FreeSpace::kLow;
+  if (std::optional<ClientError> error = admission_error(mutation, space)) {
     if (!mutate.is_duplicate) reject(mutate, *std::move(error));
     return false;
   }
@@ -171,7 +180,7 @@ bool Writer::try_admit(KeyTask& task) {
   return true;
 }
 
-std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation) {
+std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation, FreeSpace space) {
   // Epoch 0 means that the vnode has no configuration yet.
   if (vnode.roles.epoch == 0 || !vnode.roles.is_owner || vnode.is_erased()) return not_owner();
   if (vnode.is_corrupt()) return corrupt_partition();
@@ -179,7 +188,6 @@ std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation) 
   if (turn.is_disk_stalled) return disk_stalled();
   if (auto error = home_.check(mutation.home_role, mutation.partition_version)) return error;
   if (!vnode.status.is_activated) return not_synced();
-  const FreeSpace space = turn.env.disk.free_space();
   if (space == FreeSpace::kLow &&
       types::data_type(row_of(mutation.operation).type).adds_data(mutation)) {
     return disk_full("free disk space is below min_free_mb",
@@ -225,13 +233,14 @@ void Writer::plan(KeyTask& task, const Bucket* bucket) {
     task.load = {.is_deferred = true};
     return;
   }
-  loader.plan(task,
-              mutate.is_purging
-                  ? type.plan_purge(mutate.resume_after_subkey)
-                  : type.plan_write(mutation, {.bucket = *bucket,
-                                               .resume_after = mutate.resume_after_subkey,
-                                               .allows_blind_writes = vnode.allows_blind_writes(),
-                                               .random = turn.env.random}));
+  loader.plan(
+      task, mutate.is_purging
+                ? type.plan_purge(mutate.resume_after_subkey)
+                : type.plan_write(mutation, {.bucket = *bucket,
+                                             .resume_after = mutate.resume_after_subkey,
+                                             .allows_blind_writes = vnode.allows_blind_writes(),
+                                             .random = turn.env.random,
+                                             .script = mutate.script ? &*mutate.script : nullptr}));
   if (!mutation.request_token.empty()) task.load.request_token = mutation.request_token;
   // Searches the replication log for purges of the key, and sets `has_log_record` if it finds one.
   if (bucket->has_expiry_entries() && vnode.log.has_purges() && !vnode.is_sole_owner()) {

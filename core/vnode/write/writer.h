@@ -45,7 +45,7 @@ class Writer : Component {
   // ---- admission
   // Returns whether the mutation proceeds. Otherwise it has been rejected or was a duplicate.
   bool try_admit(KeyTask& task);
-  std::optional<ClientError> admission_error(const KeyMutation& mutation);
+  std::optional<ClientError> admission_error(const KeyMutation& mutation, FreeSpace space);
 
   // ---- loading and checking
   bool has_timed_out(const MutateTask& mutate) const;

@@ -32,6 +32,8 @@ enum class CommandGroup : uint8_t {
   kHash,
   kConnection,
   kTransactions,
+  kScripting,
+  kPubSub,
   kServer
 };
 const char* to_string(CommandGroup group);
@@ -51,14 +53,17 @@ enum class Needs : uint8_t {
 };
 
 struct Command {
-  enum Flag : uint8_t {
-    kReads = 1,            // requires the permission `read` on the database
-    kWrites = 2,           // requires the permission `write`
-    kAddsData = 4,         // rejected while disk space is low
-    kBeforeLogin = 8,      // allowed without authentication
-    kChangesSession = 16,  // waits for the connection's earlier commands
-    kNotQueued = 32,       // runs immediately, even between MULTI and EXEC
-    kAdmin = 64,           // requires the permission `admin`
+  enum Flag : uint16_t {
+    kReads = 1,             // requires the permission `read` on the database
+    kWrites = 2,            // requires the permission `write`
+    kAddsData = 4,          // rejected while disk space is low
+    kBeforeLogin = 8,       // allowed without authentication
+    kChangesSession = 16,   // waits for the connection's earlier commands
+    kNotQueued = 32,        // runs immediately, even between MULTI and EXEC
+    kAdmin = 64,            // requires the permission `admin`
+    kScript = 128,          // requires the permission `script`, and runs on an owner like a write
+    kOrdered = 256,         // like kChangesSession, but may precede an atomic transaction
+    kForSubscribers = 512,  // allowed on a RESP2 connection that has subscriptions
   };
   // The indexes of the keys among the arguments. A negative `last` counts from the end.
   struct KeyPositions {
@@ -69,7 +74,7 @@ struct Command {
 
   std::string_view name;  // lowercase; a subcommand is named "container|subcommand"
   int8_t arity = 0;       // the number of arguments, including the name; negative: the minimum
-  uint8_t flags = 0;
+  uint16_t flags = 0;
   CommandGroup group = CommandGroup::kGeneric;
   KeyPositions keys;
   Needs needs = Needs::kHeader;
@@ -80,6 +85,7 @@ struct Command {
   std::string_view summary;
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
+  bool runs_on_owner() const { return has(kWrites) || has(kScript); }
   // The type whose members the command reads.
   Type member_type() const { return group == CommandGroup::kSet ? Type::kSet : Type::kHash; }
   bool accepts(size_t arguments) const {
@@ -100,6 +106,10 @@ std::string arity_error(const Command& command);
 
 // Returns the keys among the arguments of a resolved command.
 std::vector<std::string_view> keys_of(const Command& command, Arguments arguments);
+
+// Like keys_of()[0], for a command with a single-key function. A script without keys runs on the
+// empty key.
+std::string_view first_key(const Command& command, Arguments arguments);
 
 // Generates the content of docs/reference/redis-commands.md.
 std::string command_reference();

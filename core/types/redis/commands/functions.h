@@ -17,6 +17,8 @@ KeyFunction del, exists, type, expire, ttl, persist, memory_usage;
 KeyFunction size, contains, remove, list, scan, random_members;
 KeyFunction sadd, smismember, spop;
 KeyFunction hset, hsetnx, hget, hmget, hstrlen, hincrby, hincrbyfloat;
+// script_runner.cc
+KeyFunction eval, evalsha;
 
 }  // namespace vordb::redis::on_key
 
@@ -33,6 +35,10 @@ Procedure sum_over_keys, mget, mset, msetnx, in_chunks, in_pages, spop, sample, 
 Procedure scan, keys, randomkey, dbsize, flush, select;
 // transaction_procedures.cc
 Procedure multi, exec, discard;
+// script_procedures.cc
+Procedure script_load, script_exists, script_flush, script_kill, rename;
+// pubsub_procedures.cc
+Procedure subscribe, unsubscribe, publish, pubsub_channels, pubsub_numpat, pubsub_numsub;
 // connection_procedures.cc
 Procedure ping, echo, hello, auth, quit, reset, read_mode, client_id, client_setname,
     client_getname, client_setinfo, client_list, client_no_evict;

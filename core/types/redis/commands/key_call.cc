@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "absl/strings/ascii.h"
+#include "core/base/split_mix.h"
 
 namespace vordb::redis {
 
@@ -31,13 +32,7 @@ std::string KeyCall::expire_time_error() const {
   return concat({"ERR invalid expire time in '", command.name, "' command"});
 }
 
-// SplitMix64 (Steele, Lea and Flood, OOPSLA 2014).
-uint64_t KeyCall::random_below(uint64_t bound) {
-  uint64_t bits = context.seed += 0x9e3779b97f4a7c15;
-  bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
-  bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
-  return (bits ^ bits >> 31) % bound;
-}
+uint64_t KeyCall::random_below(uint64_t bound) { return split_mix(context.seed) % bound; }
 
 ScanOptions parse_scan_options(Arguments options, bool allows_type) {
   ScanOptions parsed;

@@ -24,8 +24,7 @@ inline constexpr std::string_view kInfinityError = "ERR increment would produce 
 inline constexpr std::string_view kWrongTypeError =
     "WRONGTYPE Operation against a key holding the wrong kind of value";
 
-// The limit on the total size of the replies to one single-key request.
-inline constexpr size_t kMaxKeyReplyBytes = 14 << 20;
+class ScriptRunner;
 
 // The inputs of a request other than its commands.
 struct RunContext {
@@ -34,6 +33,7 @@ struct RunContext {
   uint64_t seed = 0;                 // the state of the random number generator
   std::string_view page_begin = {};  // paginated reads: the subkey at which this page starts
   std::string_view page_end = {};    // the subkey at which the next page starts; empty: last page
+  ScriptRunner* scripts = nullptr;   // required if a command is a script
 };
 
 // One invocation of a command on one key; the argument of the function that implements it.

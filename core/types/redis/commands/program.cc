@@ -22,6 +22,12 @@ void for_each_named_member(const Command& command, Arguments arguments, Visit&& 
     visit(arguments[i]);
 }
 
+void add_named_members(Selection& selection, const Command& command, Arguments arguments) {
+  for_each_named_member(command, arguments, [&](std::string_view name) {
+    selection.members.push_back(member_subkey(command.member_type(), name));
+  });
+}
+
 // Returns the magnitude of the count of SPOP, SRANDMEMBER or HRANDFIELD. An invalid count selects
 // nothing; the command reports the error.
 uint64_t sample_size(Arguments arguments) {
@@ -65,8 +71,8 @@ Selection scan_for(const Command& command, Arguments arguments, std::string_view
   }
 }
 
-// Extends the scan of a transaction so that it also serves the scan `next`. Samples from the same
-// start add up. Any other scan makes the transaction load all members.
+}  // namespace
+
 void add_scan(Selection& all, const Selection& next) {
   if (next.scan == MemberScan::kNone || all.scan == MemberScan::kDeletion) return;
   const bool is_first = all.scan == MemberScan::kNone;
@@ -82,7 +88,10 @@ void add_scan(Selection& all, const Selection& next) {
   all.limit = kMaxPageMembers;
 }
 
-}  // namespace
+void add_to_selection(Selection& all, const Command& command, Arguments arguments, uint64_t seed) {
+  add_scan(all, scan_for(command, arguments, /*page_begin=*/{}, seed));
+  add_named_members(all, command, arguments);
+}
 
 size_t member_count(const Command& command, Arguments arguments) {
   size_t count = 0;
@@ -92,14 +101,18 @@ size_t member_count(const Command& command, Arguments arguments) {
   return std::max<size_t>(count, 1);
 }
 
+std::string oversize_error(std::string_view what, size_t bytes, size_t limit) {
+  return concat({"ERR ", what, " exceeds maximum allowed size: it has ", std::to_string(bytes),
+                 " bytes, and the limit is ", std::to_string(limit)});
+}
+
 std::string size_error(const Command& command, Arguments arguments) {
   std::string error;
   const auto check = [&](std::string_view what, std::string_view bytes, size_t limit) {
-    if (bytes.size() <= limit || !error.empty()) return;
-    error =
-        concat({"ERR ", what, " exceeds maximum allowed size: it has ",
-                std::to_string(bytes.size()), " bytes, and the limit is ", std::to_string(limit)});
+    if (bytes.size() > limit && error.empty()) error = oversize_error(what, bytes.size(), limit);
   };
+  if (command.name.starts_with("eval")) check("script", arguments[1], kMaxScriptBytes);
+  if (command.name == "script|load") check("script", arguments[2], kMaxScriptBytes - 16);
   for (const std::string_view key : keys_of(command, arguments)) check("key", key, kMaxKeyBytes);
   for_each_named_member(command, arguments, [&](std::string_view name) {
     check("member or field name", name, kMaxMemberBytes);
@@ -126,19 +139,25 @@ bool returns_data(const Command& command, Arguments arguments) {
 }
 
 bool writes_and_returns_value(const Command& command, Arguments arguments) {
-  if (!command.has(Command::kWrites)) return false;
-  return command.name.starts_with("get") || command.needs == Needs::kSample ||
-         has_set_option(command, arguments, {"get"});
+  if (!command.runs_on_owner()) return false;
+  return command.has(Command::kScript) || command.name.starts_with("get") ||
+         command.needs == Needs::kSample || has_set_option(command, arguments, {"get"});
 }
 
 bool has_one_key(const Command& command, Arguments arguments) {
   const auto [first, last, step] = command.keys;
-  if (first == 0 || arguments.size() <= size_t(first)) return false;
-  for (size_t i = size_t(first) + size_t(step); last < 0 && i < arguments.size();
-       i += size_t(step)) {
+  if (first == 0) return command.on_key && command.accepts(arguments.size());
+  if (arguments.size() <= size_t(first)) return false;
+  const size_t end = last < 0 ? arguments.size() : std::min(arguments.size(), size_t(last) + 1);
+  for (size_t i = size_t(first) + size_t(step); i < end; i += size_t(step)) {
     if (arguments[i] != arguments[size_t(first)]) return false;
   }
   return true;
+}
+
+bool lists_members(const Command& command) {
+  return command.needs == Needs::kAllMembers || command.needs == Needs::kPage ||
+         command.needs == Needs::kSample;
 }
 
 Program::Program(std::string_view encoded) {
@@ -147,7 +166,7 @@ Program::Program(std::string_view encoded) {
   // kMaxKeyBytes is the lowest size limit, so the arguments of a smaller program need no check.
   const bool is_large = encoded.size() > kMaxKeyBytes;
   // This leaves room for the largest value with the longest field name and key.
-  if (encoded.size() > kMaxValueBytes + 2 * kMaxMemberBytes) return;
+  if (encoded.size() > kMaxTransactionOnKeyBytes) return;
   while (!encoded.empty()) {
     Step& step = steps_.emplace_back();
     if (!take_command(encoded, &step.arguments)) return;
@@ -180,10 +199,8 @@ size_t Program::distinct_members() const {
 }
 
 bool Program::lists_members() const {
-  return std::any_of(steps_.begin(), steps_.end(), [](const Step& step) {
-    const Needs needs = step.command->needs;
-    return needs == Needs::kAllMembers || needs == Needs::kPage || needs == Needs::kSample;
-  });
+  return std::any_of(steps_.begin(), steps_.end(),
+                     [](const Step& step) { return redis::lists_members(*step.command); });
 }
 
 bool Program::returns_data() const {
@@ -219,25 +236,22 @@ uint64_t Program::draw_seed(Random& random) const {
   const bool samples = std::any_of(steps_.begin(), steps_.end(), [](const Step& step) {
     return step.command->needs == Needs::kSample;
   });
-  return samples ? random.next() : 0;
+  return samples || has(Command::kScript) ? random.next() : 0;
 }
 
 Selection Program::select(std::string_view page_begin, uint64_t seed) const {
   Selection selection;
   for (const Step& step : steps_) {
     const Command& command = *step.command;
-    Selection scan = scan_for(command, step.arguments, page_begin, seed);
-    if (steps_.size() == 1) {
-      selection = std::move(scan);
-      selection.is_blind_write =
-          command.needs == Needs::kBlindWrite &&
-          !has_set_option(command, step.arguments, {"nx", "xx", "get", "keepttl"});
-    } else {
-      add_scan(selection, scan);
+    if (steps_.size() > 1) {
+      add_to_selection(selection, command, step.arguments, seed);
+      continue;
     }
-    for_each_named_member(command, step.arguments, [&](std::string_view name) {
-      selection.members.push_back(member_subkey(command.member_type(), name));
-    });
+    selection = scan_for(command, step.arguments, page_begin, seed);
+    selection.is_blind_write =
+        command.needs == Needs::kBlindWrite &&
+        !has_set_option(command, step.arguments, {"nx", "xx", "get", "keepttl"});
+    add_named_members(selection, command, step.arguments);
   }
   sort_unique(selection.members);
   // Earlier commands may remove members of the sample.
@@ -249,23 +263,27 @@ std::optional<std::string> Program::run(const KeyState& state, KeyWriter* writer
                                         RunContext context) const {
   std::string replies;
   ReplyWriter out(&replies, context.is_resp3);
-  size_t rewritten_bytes = 0;
-  const crdt::Entry* last_string = nullptr;
+  CommandSequence sequence(state, writer);
   for (const Step& step : steps_) {
-    if (writer && &step != steps_.data()) {
-      writer->begin_next_command();
-      // The editor retains every version, so equal addresses mean an unchanged entry.
-      const crdt::Entry* string = state.find(crdt::kStringSubkey);
-      if (std::exchange(last_string, string) != string && string && !string->live.empty())
-        rewritten_bytes += string->live.back().payload.value.size();
-      if (rewritten_bytes > kMaxRewrittenBytes) return std::nullopt;
-    }
-    const KeyView key(state, context.now_ms);
-    KeyCall call{*step.command, step.arguments, key, writer, out, context};
-    step.command->on_key(call);
-    if (replies.size() > kMaxKeyReplyBytes) return std::nullopt;
+    if (!sequence.run(*step.command, step.arguments, context, out)) return std::nullopt;
   }
   return replies;
+}
+
+bool CommandSequence::run(const Command& command, Arguments arguments, RunContext& context,
+                          ReplyWriter& out) {
+  if (!std::exchange(is_first_, false) && writer_) {
+    writer_->begin_next_command();
+    // The editor retains every version, so equal addresses mean an unchanged entry.
+    const crdt::Entry* string = state_.find(crdt::kStringSubkey);
+    if (std::exchange(last_string_, string) != string && string && !string->live.empty())
+      rewritten_bytes_ += string->live.back().payload.value.size();
+    if (rewritten_bytes_ > kMaxRewrittenBytes) return false;
+  }
+  const KeyView key(state_, context.now_ms);
+  KeyCall call{command, arguments, key, writer_, out, context};
+  command.on_key(call);
+  return out.bytes() <= kMaxKeyReplyBytes;
 }
 
 }  // namespace vordb::redis

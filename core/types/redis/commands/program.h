@@ -27,6 +27,8 @@ inline constexpr size_t kMaxProgramMembers = 1000;
 inline constexpr size_t kMaxProgramCommands = 10'000;
 // A command with more bytes is split by members. A transaction or a single value may be larger.
 inline constexpr size_t kMaxProgramBytes = 3 << 20;
+inline constexpr size_t kMaxTransactionOnKeyBytes = kMaxValueBytes + 2 * kMaxMemberBytes;
+inline constexpr size_t kMaxScriptBytes = 256 << 10;
 // The maximum number of members that one request returns for SMEMBERS, SSCAN and similar commands.
 inline constexpr uint32_t kMaxPageMembers = 10'000;
 // To pick N random members, a command loads N + kSampleSlack consecutive ones to choose from.
@@ -34,19 +36,49 @@ inline constexpr uint32_t kSampleSlack = 64;
 
 // The number of members that a command names or removes, and at least 1.
 size_t member_count(const Command& command, Arguments arguments);
+// Returns the error for something of `bytes` bytes that exceeds `limit`.
+std::string oversize_error(std::string_view what, size_t bytes, size_t limit);
 // Returns the error for a key, member or value that exceeds its size limit, or an empty string.
 std::string size_error(const Command& command, Arguments arguments);
 // Whether the command needs the permission `read`.
 bool returns_data(const Command& command, Arguments arguments);
 // Whether the command is a write whose reply contains a stored value or member, which may be large.
 bool writes_and_returns_value(const Command& command, Arguments arguments);
-// Whether the command has at least one key, and all its keys are equal.
+// Whether the command has at least one key, and all its keys are equal. A script counts as one.
 bool has_one_key(const Command& command, Arguments arguments);
+// Whether the command returns members that it does not name.
+bool lists_members(const Command& command);
+
+// Extends the scan of a transaction so that it also serves the scan of `next`. Samples from the
+// same start add up. Any other scan makes the transaction load all members.
+void add_scan(Selection& all, const Selection& next);
+// Extends a transaction's selection by one command. The named members are appended unsorted.
+void add_to_selection(Selection& all, const Command& command, Arguments arguments, uint64_t seed);
 
 // The error for a request that would load or return too much data.
 ClientError too_large_error();
 // Converts the result of Program::run() to the response of a read.
 ClientReply to_client_reply(std::optional<std::string> result);
+
+// Runs commands one after another on the loaded state of a key.
+class CommandSequence {
+ public:
+  // `writer` must edit `state`; it may be null if no command writes.
+  CommandSequence(const KeyState& state, KeyWriter* writer) : state_(state), writer_(writer) {}
+
+  // Returns false if the output exceeds kMaxKeyReplyBytes, or the commands have rewritten too much
+  // data. The edits must then be discarded.
+  bool run(const Command& command, Arguments arguments, RunContext& context, ReplyWriter& out);
+  // Call if the writer has just begun a command for another sequence.
+  void restart() { is_first_ = true; }
+
+ private:
+  const KeyState& state_;
+  KeyWriter* writer_;
+  bool is_first_ = true;
+  size_t rewritten_bytes_ = 0;
+  const crdt::Entry* last_string_ = nullptr;
+};
 
 class Program {
  public:
@@ -57,6 +89,7 @@ class Program {
   // command. Only has() and returns_data() may be called on an invalid program.
   bool is_valid() const { return is_valid_; }
   bool has(Command::Flag flag) const { return (flags_ & flag) != 0; }
+  bool runs_on_owner() const { return has(Command::kWrites) || has(Command::kScript); }
   bool returns_data() const;
   // Whether the stored data or the replies can be much larger than the commands.
   bool may_expand() const;
@@ -64,8 +97,8 @@ class Program {
   bool reads_only_header() const;
   // Whether the replies depend only on the members that select() loads, if the key has this type.
   bool reads_only_members_of(Type type) const;
-  // Whether there are several commands. They cannot be paginated or applied in several steps.
-  bool is_transaction() const { return steps_.size() > 1; }
+  // Whether there may be several commands. They cannot be paginated or applied in several steps.
+  bool is_transaction() const { return steps_.size() > 1 || has(Command::kScript); }
   // Whether a command returns members that it does not name.
   bool lists_members() const;
   // Returns a random seed for select() and RunContext, or 0 if no command picks random members.
@@ -74,9 +107,7 @@ class Program {
   // Returns the members to load. `page_begin` is the subkey at which a paginated command such as
   // SMEMBERS continues, or empty for the first page.
   Selection select(std::string_view page_begin, uint64_t seed) const;
-  // Returns the replies of all commands. `writer` must edit `state`; it may be null if no command
-  // writes. Returns nullopt if the replies exceed kMaxKeyReplyBytes, or the commands rewrite too
-  // much data; the edits must then be discarded.
+  // Returns the replies of all commands, or nullopt if CommandSequence::run() has failed.
   std::optional<std::string> run(const KeyState& state, KeyWriter* writer,
                                  RunContext context) const;
 
@@ -90,7 +121,7 @@ class Program {
   size_t distinct_members() const;
 
   absl::InlinedVector<Step, 1> steps_;
-  uint8_t flags_ = 0;
+  uint16_t flags_ = 0;
   bool is_valid_ = false;
 };
 

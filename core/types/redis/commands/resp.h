@@ -15,6 +15,13 @@
 
 namespace vordb::redis {
 
+// The version of Redis whose replies VorDB reproduces.
+inline constexpr std::string_view kRedisVersion = "7.0.15";
+inline constexpr int kRedisVersionNumber = 0x07'00'0f;
+
+// The limit on the total size of the replies to one single-key request.
+inline constexpr size_t kMaxKeyReplyBytes = 14 << 20;
+
 // A command's name and arguments.
 using Arguments = std::span<const std::string_view>;
 using ArgumentList = absl::InlinedVector<std::string_view, 6>;
@@ -42,6 +49,7 @@ class ReplyWriter {
   // Each must be followed by `count` replies, or `count` pairs of replies for a map.
   void array(size_t count) { header('*', int64_t(count)); }
   void set(size_t count) { header(is_resp3_ ? '~' : '*', int64_t(count)); }
+  void push(size_t count) { header(is_resp3_ ? '>' : '*', int64_t(count)); }
   void map(size_t count) { header(is_resp3_ ? '%' : '*', int64_t(is_resp3_ ? count : 2 * count)); }
   // Appends replies that are already encoded.
   void raw(std::string_view encoded) { out_->append(encoded); }

@@ -1,0 +1,188 @@
+#include "core/coordinator/broadcaster.h"
+
+#include <algorithm>
+
+namespace vordb::coordinator {
+
+namespace {
+
+// A node's unacknowledged publications may fill this much of the send queue to a member. The rest
+// remains for replication and heartbeats.
+constexpr uint64_t kBroadcastWindowBytes = 8 << 20;
+// An unavailable member is sent this much per tick, because it may have returned already.
+constexpr uint64_t kUnavailableWindowBytes = 32 << 10;
+constexpr uint64_t kPublicationOverheadBytes = 64;
+constexpr uint64_t kBroadcastTimeoutUs = 1'000'000;
+constexpr uint64_t kQueryRetryUs = 200'000;
+// A message of an earlier process can arrive after those of its successor.
+constexpr size_t kRememberedStreams = 4;
+
+uint64_t window_bytes(const Turn& turn) { return kBroadcastWindowBytes / turn.options.shards; }
+
+uint64_t stream_bytes(const std::string& command) {
+  return command.empty() ? 0 : command.size() + kPublicationOverheadBytes;
+}
+
+std::vector<NodeNumber> other_members(const Turn& turn) {
+  std::vector<NodeNumber> nodes;
+  for (const Member& member : turn.configuration.members) {
+    if (member.node != turn.node && member.status != MemberStatus::kRemoved)
+      nodes.push_back(member.node);
+  }
+  return nodes;
+}
+
+// Members may differ in their number of shards, so shard 0 receives all broadcasts.
+void send_broadcast(NodeNumber to, Broadcast message, Turn& turn) {
+  turn.outbox.push_back({{ActorKind::kCoordinator, 0, {}}, std::move(message), to});
+}
+
+void finish_broadcast(ClientId client, std::vector<std::string> responses, Turn& turn) {
+  ClientReply reply;
+  reply.operation = Operation::kRedisBroadcast;
+  reply.items = std::move(responses);
+  turn.env.network.reply(client, std::move(reply));
+}
+
+}  // namespace
+
+void Broadcaster::submit(ClientRequest&& request, Turn& turn) {
+  Request pending{request.client, std::move(request.value),
+                  turn.env.clock.monotonic_us() + kBroadcastTimeoutUs};
+  if (!request.all_replicas) {
+    waiting_.push_back(std::move(pending));
+    return send_waiting(turn);
+  }
+  if (++next_query_ == 0) ++next_query_;
+  queries_.emplace(next_query_, Query{std::move(pending)});
+  advance_query(next_query_, turn);
+}
+
+void Broadcaster::tick(Turn& turn) {
+  std::erase_if(receivers_,
+                [&](const auto& row) { return !turn.configuration.is_member(row.first); });
+  std::erase_if(inbound_,
+                [&](const auto& row) { return !turn.configuration.is_member(row.first.first); });
+  // An empty publication requests an acknowledgement, and reveals the loss of the last ones.
+  for (auto& [node, progress] : receivers_) {
+    if (!turn.peers.is_available(node)) {
+      progress.released = offset_;
+    } else if (progress.acknowledged < offset_) {
+      Broadcast probe = stream_position(turn);
+      probe.wants_ack = true;
+      send_broadcast(node, std::move(probe), turn);
+    }
+  }
+  send_waiting(turn);
+  for (auto next = queries_.begin(); next != queries_.end();) advance_query(next++->first, turn);
+}
+
+// ---- sending publications
+
+Broadcaster::Receiver& Broadcaster::receiver(NodeNumber node) {
+  return receivers_.try_emplace(node, Receiver{.released = offset_}).first->second;
+}
+
+bool Broadcaster::has_room(NodeNumber node, const Turn& turn) {
+  return offset_ - receiver(node).released <
+         (turn.peers.is_available(node) ? window_bytes(turn) : kUnavailableWindowBytes);
+}
+
+Broadcast Broadcaster::stream_position(const Turn& turn) const {
+  return {.shard = shard_,
+          .stream = stream_,
+          .offset = offset_,
+          .previous_age_us = turn.env.clock.monotonic_us() - last_publication_us_};
+}
+
+void Broadcaster::send_waiting(Turn& turn) {
+  while (!waiting_.empty()) {
+    const bool is_late = turn.env.clock.monotonic_us() >= waiting_.front().deadline_us;
+    for (const NodeNumber node : other_members(turn)) {
+      if (has_room(node, turn) || !turn.peers.is_available(node) || receiver(node).is_stalled)
+        continue;
+      if (!is_late) return;
+      receiver(node).is_stalled = true;
+    }
+    Request request = std::move(waiting_.front());
+    waiting_.pop_front();
+    publish(std::move(request), turn);
+  }
+}
+
+void Broadcaster::publish(Request&& request, Turn& turn) {
+  const uint64_t end = offset_ + stream_bytes(request.command);
+  const uint64_t ack_interval = window_bytes(turn) / 4;
+  Broadcast message = stream_position(turn);
+  message.wants_ack = end / ack_interval != offset_ / ack_interval;
+  message.command = std::move(request.command);
+  for (const NodeNumber node : other_members(turn)) {
+    if (has_room(node, turn)) send_broadcast(node, message, turn);
+  }
+  offset_ = end;
+  last_publication_us_ = turn.env.clock.monotonic_us();
+  finish_broadcast(request.client, {}, turn);
+}
+
+// ---- queries
+
+void Broadcaster::advance_query(uint64_t id, Turn& turn) {
+  Query& query = queries_.at(id);
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const bool is_due = now_us >= query.retry_us;
+  if (is_due) query.retry_us = now_us + kQueryRetryUs;
+  bool is_waiting = false;
+  for (const NodeNumber node : other_members(turn)) {
+    if (query.responses.contains(node)) continue;
+    is_waiting |= turn.peers.is_available(node);
+    if (is_due)
+      send_broadcast(node, {.shard = shard_, .query = id, .command = query.request.command}, turn);
+  }
+  if (is_waiting && now_us < query.request.deadline_us) return;
+  std::vector<std::string> responses;
+  for (auto& [node, response] : query.responses) responses.push_back(std::move(response));
+  const ClientId client = query.request.client;
+  queries_.erase(id);
+  finish_broadcast(client, std::move(responses), turn);
+}
+
+void Broadcaster::receive(BroadcastReply&& reply, Turn& turn) {
+  if (const auto query = queries_.find(reply.query); query != queries_.end()) {
+    query->second.responses.try_emplace(reply.from, std::move(reply.result));
+    return advance_query(reply.query, turn);
+  }
+  if (reply.query != 0 || reply.stream != stream_ || reply.offset > offset_) return;
+  Receiver& progress = receiver(reply.from);
+  progress.acknowledged = std::max(progress.acknowledged, reply.offset);
+  progress.released = std::max(progress.released, reply.offset);
+  progress.is_stalled = false;
+  send_waiting(turn);
+}
+
+// ---- receiving
+
+Broadcaster::InboundStream& Broadcaster::inbound_stream(const Broadcast& message) {
+  std::vector<InboundStream>& streams = inbound_[{message.from, message.shard}];
+  for (InboundStream& stream : streams) {
+    if (stream.id == message.stream) return stream;
+  }
+  if (streams.size() == kRememberedStreams) streams.erase(streams.begin());
+  return streams.emplace_back(InboundStream{message.stream});
+}
+
+void Broadcaster::receive(Broadcast&& message, Turn& turn) {
+  if (message.query != 0) return turn.env.network.deliver_broadcast(message);
+  InboundStream& stream = inbound_stream(message);
+  if (message.offset >= stream.next_offset) {
+    message.follows_loss = message.offset > stream.next_offset;
+    stream.next_offset = message.offset + stream_bytes(message.command);
+    if (message.follows_loss || !message.command.empty())
+      turn.env.network.deliver_broadcast(message);
+  }
+  if (!message.wants_ack) return;
+  turn.outbox.push_back({{ActorKind::kCoordinator, message.shard, {}},
+                         BroadcastReply{.stream = stream.id, .offset = stream.next_offset},
+                         message.from});
+}
+
+}  // namespace vordb::coordinator

@@ -1,0 +1,84 @@
+// Sends Redis commands that concern no key to the other members (P1 and L3 in
+// docs/internals/scripts.md). Their meaning is up to the driver (Network::deliver_broadcast()).
+//
+// A *publication* is delivered at most once, in order, and gets no response. The publications of
+// one shard and process form a *stream*, in which each has a byte offset. A receiver detects a loss
+// by a skipped offset. A *query* is repeated until all available members have responded.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/coordinator/state/turn.h"
+
+namespace vordb::coordinator {
+
+class Broadcaster {
+ public:
+  Broadcaster() = default;
+  // `id` must be random. It identifies the stream, and is the first query ID.
+  Broadcaster(uint16_t shard, uint64_t id) : shard_(shard), stream_(id), next_query_(id) {}
+
+  // Handles Operation::kRedisBroadcast. With `all_replicas`, the request is a query, and the
+  // reply's `items` are the responses.
+  void submit(ClientRequest&& request, Turn& turn);
+  void receive(Broadcast&& message, Turn& turn);
+  void receive(BroadcastReply&& reply, Turn& turn);
+  void tick(Turn& turn);
+
+  size_t unfinished_requests() const { return waiting_.size() + queries_.size(); }
+
+ private:
+  // The progress of this shard's stream at one member.
+  struct Receiver {
+    uint64_t acknowledged = 0;  // the offset that it has confirmed
+    uint64_t released = 0;      // the bytes before this offset no longer count as in flight
+    bool is_stalled = false;    // publishers do not wait for it until its next acknowledgement
+    VORDB_FIELDS(Receiver, acknowledged, released, is_stalled)
+  };
+  struct InboundStream {
+    uint64_t id = 0;
+    uint64_t next_offset = 0;
+    VORDB_FIELDS(InboundStream, id, next_offset)
+  };
+  struct Request {
+    ClientId client = 0;
+    std::string command;
+    uint64_t deadline_us = 0;
+    VORDB_FIELDS(Request, client, command, deadline_us)
+  };
+  struct Query {
+    Request request;
+    uint64_t retry_us = 0;
+    std::map<NodeNumber, std::string> responses = {};
+    VORDB_FIELDS(Query, request, retry_us, responses)
+  };
+
+  Receiver& receiver(NodeNumber node);
+  bool has_room(NodeNumber node, const Turn& turn);
+  Broadcast stream_position(const Turn& turn) const;
+  void send_waiting(Turn& turn);
+  void publish(Request&& request, Turn& turn);
+  void advance_query(uint64_t id, Turn& turn);
+  InboundStream& inbound_stream(const Broadcast& message);
+
+  uint16_t shard_ = 0;
+  uint64_t stream_ = 0;
+  uint64_t offset_ = 0;  // of the next publication
+  uint64_t last_publication_us_ = 0;
+  std::map<NodeNumber, Receiver> receivers_;
+  std::deque<Request> waiting_;  // publications that wait for room; at most one per connection
+  uint64_t next_query_ = 0;
+  std::map<uint64_t, Query> queries_;
+  // The latest streams of each sender's node and shard, the newest last.
+  std::map<std::pair<NodeNumber, uint16_t>, std::vector<InboundStream>> inbound_;
+  VORDB_FIELDS(Broadcaster, shard_, stream_, offset_, last_publication_us_, receivers_, waiting_,
+               next_query_, queries_, inbound_)
+};
+
+}  // namespace vordb::coordinator

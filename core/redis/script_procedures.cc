@@ -1,0 +1,161 @@
+// SCRIPT (L3), and RENAME, which consists of scripts (N1).
+// Labels such as L3 refer to rules in docs/internals/scripts.md.
+#include "core/redis/job.h"
+#include "core/types/redis/script/script.h"
+
+namespace vordb::redis::procedure {
+
+namespace {
+
+// Returns a script that compiles if and only if `source` does, and has no effect.
+std::string without_effect(std::string_view source) {
+  const size_t line_end = source.starts_with("#!") ? source.find('\n') : 0;
+  if (line_end == std::string_view::npos) return std::string(source);
+  const size_t body = line_end == 0 ? 0 : line_end + 1;
+  return concat({source.substr(0, body), "do return end ", source.substr(body)});
+}
+
+// ---- RENAME
+
+constexpr int kRenameAttempts = 3;
+
+// Reads a key as {digest, expiration time, the command that creates it, its arguments...}. With a
+// digest as its argument, it instead deletes the key if that is unchanged.
+constexpr std::string_view kSourceScript = R"(
+local key = KEYS[1]
+local kind = redis.call('type', key).ok
+if kind == 'none' then return 'absent' end
+local reply = {'', string.format('%d', redis.call('pexpiretime', key)), 'set'}
+local data
+if kind == 'string' then
+  data = {redis.call('get', key)}
+elseif redis.call(kind == 'set' and 'scard' or 'hlen', key) > 1000 then
+  return 'large'
+else
+  reply[3] = kind == 'set' and 'sadd' or 'hset'
+  data = redis.call(kind == 'set' and 'smembers' or 'hgetall', key)
+end
+local hashes = {reply[2], kind}
+for i, item in ipairs(data) do
+  reply[i + 3] = item
+  hashes[i + 2] = redis.sha1hex(item)
+end
+reply[1] = redis.sha1hex(table.concat(hashes))
+if not ARGV[1] then return reply end
+if ARGV[1] ~= reply[1] then return 'changed' end
+redis.call('del', key)
+return 'deleted')";
+
+// Replaces a key. The arguments are 'nx' or '', and the reply of kSourceScript after its digest.
+constexpr std::string_view kTargetScript = R"(
+local key = KEYS[1]
+if ARGV[1] == 'nx' and redis.call('exists', key) == 1 then return 'exists' end
+if ARGV[3] ~= 'set' then redis.call('del', key) end
+redis.call(ARGV[3], key, unpack(ARGV, 4))
+if ARGV[2] ~= '-1' then redis.call('pexpireat', key, ARGV[2]) end
+return 'written')";
+
+constexpr std::string_view kRenameLimitError =
+    "ERR RENAME is limited to keys of 1,000 members and 8 MB, and had no effect; copy the members "
+    "in batches";
+
+// The outcome of one script of RENAME.
+struct RenameStep {
+  ClientReply reply;
+
+  bool has_failed() const { return is_error(reply.value); }
+  bool is(std::string_view word) const {
+    std::string_view encoded = reply.value;
+    return encoded.starts_with('$') && take_bulk(encoded) == word;
+  }
+  // Limits are reported as such, and not as those of a script.
+  std::string error() const {
+    const bool is_too_large = is("large") || reply.value.starts_with("-ERR ");
+    return is_too_large ? encode_error(kRenameLimitError) : reply.value;
+  }
+};
+
+Task run_rename_script(Job& job, Arguments command, RenameStep* step) {
+  ClientRequest request = job.request(command);
+  request.runs_script = false;  // the client has not supplied it
+  request.is_resp3 = false;
+  co_await job.send(std::move(request), &step->reply);
+}
+
+void report_partial_rename(Job& job, std::string_view reason) {
+  job.out().error(concat({"UNCERTAIN the new key was written, but ", reason, "; check both keys"}));
+}
+
+}  // namespace
+
+Task script_load(Job& job, Arguments args) {
+  const std::string check = without_effect(args[2]);
+  const ArgumentList command{"eval_ro", check, "0"};
+  ClientReply compiled;
+  co_await job.send(job.request(command), &compiled);
+  if (is_error(compiled.value)) co_return job.out().raw(compiled.value);
+  const ArgumentList query{"load", args[2]};
+  std::vector<std::string> replies;
+  co_await job.broadcast(query, &replies);
+  if (!replies.empty()) job.out().bulk(sha1_hex(args[2]));
+}
+
+Task script_exists(Job& job, Arguments args) {
+  if (!job.try_authorize(Permission::kScript, job.session.client.database)) co_return;
+  job.out().array(args.size() - 2);
+  job.session.host.with_services([&](NodeServices& services) {
+    for (const std::string_view hash : args.subspan(2))
+      job.out().integer(services.scripts.find(hash) ? 1 : 0);
+  });
+}
+
+Task script_flush(Job& job, Arguments args) {
+  if (args.size() > 3 ||
+      (args.size() == 3 && !matches_keyword(args[2], "sync") && !matches_keyword(args[2], "async")))
+    co_return job.out().error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+  if (!job.try_authorize(Permission::kScript, job.session.client.database)) co_return;
+  const ArgumentList query{"flush"};
+  std::vector<std::string> replies;
+  co_await job.broadcast(query, &replies);
+  if (!replies.empty()) job.out().ok();
+}
+
+Task script_kill(Job& job, Arguments) {
+  co_return job.out().error("NOTBUSY No scripts in execution right now.");
+}
+
+// Reads the source, replaces the target, and deletes the source if it is unchanged.
+Task rename(Job& job, Arguments args) {
+  const bool is_nx = matches_keyword(args[0], "renamenx");
+  const auto reply = [&](int renamed) { is_nx ? job.out().integer(renamed) : job.out().ok(); };
+  for (int attempt = 0; attempt < kRenameAttempts; ++attempt) {
+    const auto fail = [&](const std::string& error) {
+      attempt == 0 ? job.out().raw(error) : report_partial_rename(job, "the old key has changed");
+    };
+    ArgumentList on_source{"eval", kSourceScript, "1", args[1]};
+    RenameStep source, target, deletion;
+    co_await run_rename_script(job, on_source, &source);
+    if (source.is("absent")) co_return fail(encode_error("ERR no such key"));
+    if (args[1] == args[2] && !source.has_failed()) co_return reply(0);
+    ArgumentList value;
+    std::string_view encoded = source.reply.value;
+    if (!take_command(encoded, &value)) co_return fail(source.error());
+    // The target of a repetition is this command's own.
+    ArgumentList on_target{"eval", kTargetScript, "1", args[2], is_nx && attempt == 0 ? "nx" : ""};
+    on_target.insert(on_target.end(), value.begin() + 1, value.end());
+    co_await run_rename_script(job, on_target, &target);
+    if (target.is("exists")) co_return reply(0);
+    if (target.has_failed()) co_return fail(target.error());
+    on_source.push_back(value[0]);
+    co_await run_rename_script(job, on_source, &deletion);
+    if (deletion.has_failed()) co_return report_partial_rename(job, "the old key may still exist");
+    // If the source has expired, so has the target.
+    const int64_t expires_at_ms = parse_integer(value[1]).value_or(-1);
+    const bool has_expired =
+        expires_at_ms >= 0 && uint64_t(expires_at_ms) <= deletion.reply.timestamp_ms;
+    if (deletion.is("deleted") || (deletion.is("absent") && has_expired)) co_return reply(1);
+  }
+  report_partial_rename(job, "the old key keeps changing");
+}
+
+}  // namespace vordb::redis::procedure

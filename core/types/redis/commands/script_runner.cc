@@ -1,0 +1,185 @@
+#include "core/types/redis/commands/script_runner.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/sort_unique.h"
+#include "core/types/redis/commands/functions.h"
+#include "core/types/redis/script/script.h"
+
+namespace vordb::redis {
+
+namespace {
+
+// A script continues for this long after its first miss, as if the missing members were absent.
+// A loop over many members then takes two runs instead of one per member.
+constexpr uint64_t kLookaheadInstructions = 500'000;
+constexpr uint64_t kInstructionsPerLoadedEntry = 100;
+
+bool loads_all_members(const Selection& selection) {
+  return selection.scan == MemberScan::kAllTypes || selection.scan == MemberScan::kDeletion;
+}
+
+// Executes the commands without a key that scripts may call. Returns false for any other.
+bool try_call_without_key(const Command& command, Arguments arguments, uint64_t now_ms,
+                          ReplyWriter& out) {
+  if (command.name == "time") {
+    out.array(2);
+    out.bulk(std::to_string(now_ms / 1000));
+    out.bulk(std::to_string(now_ms % 1000 * 1000));
+  } else if (command.name == "echo" || command.name == "ping") {
+    arguments.size() == 1 ? out.status("PONG") : out.bulk(arguments[1]);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+// Returns the error for a call that the script may catch, or an empty string.
+std::string_view call_error(const Command* command, Arguments arguments, bool is_read_only) {
+  if (!command) {
+    return find_command(arguments[0]) ? "ERR Wrong number of args calling Redis command from script"
+                                      : "ERR Unknown Redis command called from script";
+  }
+  if (command->has(Command::kScript) ||
+      !(command->has(Command::kReads) || command->has(Command::kWrites) ||
+        command->name == "publish"))
+    return "ERR This Redis command is not allowed from script";
+  if (is_read_only && command->has(Command::kWrites))
+    return "ERR Write commands are not allowed from read-only scripts.";
+  return {};
+}
+
+}  // namespace
+
+ScriptRunner::ScriptRunner(Inputs inputs, KeyWriter& writer, Clock& clock)
+    : inputs_(std::move(inputs)),
+      commands_(writer.state(), &writer),
+      budget_(clock, inputs_.loaded.cost),
+      is_scan_empty_(Summary::stored_in(writer.state()).rows.empty()) {
+  budget_.charge(kInstructionsPerLoadedEntry * inputs_.loaded.selection.members.size());
+}
+
+void ScriptRunner::evaluate(KeyCall& call) {
+  const std::optional<int64_t> count = call.integer(2);
+  if (!count) return;
+  if (*count < 0) return call.out.error("ERR Number of keys can't be negative");
+  const Arguments rest = call.args.subspan(3);
+  if (uint64_t(*count) > rest.size())
+    return call.out.error("ERR Number of keys can't be greater than number of args");
+  commands_.restart();
+  const auto handle = [&](Arguments arguments, bool is_read_only, ReplyWriter& out) {
+    call_command(call, arguments, is_read_only || !call.command.has(Command::kWrites), out);
+  };
+  run_script({call.args[1], rest.first(size_t(*count)), rest.subspan(size_t(*count)),
+              call.random_below(UINT64_MAX)},
+             handle, budget_, call.out);
+}
+
+void ScriptRunner::call_command(KeyCall& script, Arguments arguments, bool is_read_only,
+                                ReplyWriter& out) {
+  std::string error;
+  const Command* const command = resolve_command(arguments, &error);
+  if (command && try_call_without_key(*command, arguments, script.context.now_ms, out)) return;
+  if (const std::string_view invalid = call_error(command, arguments, is_read_only);
+      !invalid.empty())
+    return out.error(invalid);
+  const std::vector<std::string_view> declared = keys_of(script.command, script.args);
+  if (declared.empty() || !has_one_key(*command, arguments) ||
+      first_key(*command, arguments) != declared[0]) {
+    return budget_.abort(
+        concat({"ERR a script may access only one key, KEYS[1], but its ", to_upper(command->name),
+                " accesses something else; the script had no effect; use one "
+                "script per key"}));
+  }
+  if (!command->on_key) return out.error("ERR This Redis command is not allowed from script");
+  error = size_error(*command, arguments);
+  if (!error.empty()) return out.error(error);
+  if (inputs_.is_disk_low && command->has(Command::kAddsData))
+    return out.error("OOM free disk space is below min_free_mb; free up disk space");
+  if (!try_charge(*command, arguments) || !try_require_data(*command, arguments)) return;
+  if (!commands_.run(*command, arguments, script.context, out))
+    budget_.abort(script_limit_error("14 MiB in a reply, or 64 MiB of rewritten strings"));
+}
+
+// The limits are those of a transaction on one key.
+bool ScriptRunner::try_charge(const Command& command, Arguments arguments) {
+  if (++calls_ > kMaxProgramCommands) budget_.abort(script_limit_error("10,000 commands"));
+  if (command.has(Command::kWrites)) {
+    for (const std::string_view argument : arguments.subspan(2)) written_bytes_ += argument.size();
+    if (command.needs == Needs::kSample) popped_members_ += member_count(command, arguments);
+  }
+  if (written_bytes_ > kMaxTransactionOnKeyBytes)
+    budget_.abort(script_limit_error("10,000,000 written bytes"));
+  return !budget_.is_aborted();
+}
+
+// Returns false if the command must not run.
+bool ScriptRunner::try_require_data(const Command& command, Arguments arguments) {
+  Selection& needed = inputs_.needed;
+  const Selection& loaded = inputs_.loaded.selection;
+  const size_t known = needed.members.size();
+  add_to_selection(needed, command, arguments, inputs_.loaded.seed);
+  // A scan omits removed members, whose causality metadata a write must keep.
+  const bool is_covered =
+      inputs_.has_all_members ||
+      (!command.has(Command::kWrites) && loads_all_members(loaded) && !inputs_.is_scan_truncated);
+  bool lacks_member = false;
+  for (; needed.members.size() > known; needed.members.pop_back()) {
+    const std::string& member = needed.members.back();
+    if (members_.insert(member).second) budget_.charge_memory(2 * member.size());
+    lacks_member |= !is_covered && !std::ranges::binary_search(loaded.members, member);
+  }
+  if (members_.size() + popped_members_ > kMaxProgramMembers) {
+    budget_.abort(script_limit_error("1,000 different members or fields"));
+    return false;
+  }
+  if (lacks_member && !std::exchange(has_missed_, true))
+    budget_.limit_remaining(kLookaheadInstructions);
+  if (!is_scan_loaded()) {
+    has_missed_ = true;
+    budget_.abort("ERR the members are not loaded");
+  } else if (inputs_.is_scan_truncated && lists_members(command)) {
+    budget_.abort(script_limit_error("10,000 members in a key that it lists"));
+  }
+  return !budget_.is_aborted();
+}
+
+bool ScriptRunner::is_scan_loaded() const {
+  const Selection &needed = inputs_.needed, &loaded = inputs_.loaded.selection;
+  if (needed.scan == MemberScan::kNone || is_scan_empty_) return true;
+  if (loads_all_members(loaded))
+    return loaded.scan == MemberScan::kDeletion || needed.scan != MemberScan::kDeletion;
+  // Earlier commands may have removed members of the sample.
+  return needed.scan == loaded.scan && needed.begin == loaded.begin &&
+         needed.limit + needed.members.size() + members_.size() <= loaded.limit;
+}
+
+// The selection only grows, so the runs end, at the latest with the instruction budget.
+std::optional<ScriptProgress> ScriptRunner::next_run() const {
+  const ScriptCost cost = budget_.cost();
+  if (!has_missed_) return std::nullopt;
+  ScriptProgress next{inputs_.loaded.selection, inputs_.loaded.seed, cost};
+  std::vector<std::string>& members = next.selection.members;
+  members.insert(members.end(), members_.begin(), members_.end());
+  sort_unique(members);
+  if (!is_scan_loaded()) {
+    Selection scan = inputs_.needed;
+    // A sample doubles, so that a loop of SPOP takes few runs.
+    if (scan.scan == MemberScan::kSample)
+      scan.limit = uint32_t(std::min<uint64_t>(2 * (scan.limit + members.size()), INT32_MAX));
+    add_scan(next.selection, scan);
+  }
+  return next;
+}
+
+namespace on_key {
+
+void eval(KeyCall& call) { call.context.scripts->evaluate(call); }
+
+// The session replaces EVALSHA with EVAL if it knows the script.
+void evalsha(KeyCall& call) { call.out.error("NOSCRIPT No matching script. Please use EVAL."); }
+
+}  // namespace on_key
+
+}  // namespace vordb::redis

@@ -1,0 +1,58 @@
+// Executes the Lua scripts of one program, and the commands that they call (L1, L2). A script may
+// access only the program's key, and the members that it needs are not known beforehand. The runner
+// therefore collects the members that were not loaded, so that the program can be run again.
+// Labels such as L1 refer to rules in docs/internals/scripts.md.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "core/api/script_progress.h"
+#include "core/types/redis/commands/program.h"
+#include "core/types/redis/script/script_budget.h"
+
+namespace vordb::redis {
+
+class ScriptRunner {
+ public:
+  struct Inputs {
+    ScriptProgress loaded;           // the selection in `state`, and the cost of the earlier runs
+    Selection needed;                // the selection of the program's other commands
+    bool is_scan_truncated = false;  // the key is too large for the selection's scan
+    bool has_all_members = false;    // the key stores no members, not even removed ones
+    bool is_disk_low = false;        // commands that add data must fail
+  };
+
+  ScriptRunner(Inputs inputs, KeyWriter& writer, Clock& clock);
+
+  // Executes EVAL or EVAL_RO.
+  void evaluate(KeyCall& call);
+
+  // If either of these two has a result, the edits and replies must be discarded.
+  // Returns the inputs of the next run, if a command has needed more data.
+  std::optional<ScriptProgress> next_run() const;
+  // The Redis error if a script was aborted, and otherwise an empty string.
+  const std::string& error() const { return budget_.error(); }
+
+  ScriptCost cost() const { return budget_.cost(); }
+
+ private:
+  void call_command(KeyCall& script, Arguments arguments, bool is_read_only, ReplyWriter& out);
+  bool try_charge(const Command& command, Arguments arguments);
+  bool try_require_data(const Command& command, Arguments arguments);
+  bool is_scan_loaded() const;
+
+  Inputs inputs_;
+  CommandSequence commands_;
+  ScriptBudget budget_;
+  const bool is_scan_empty_;       // the key has no members that a scan could load
+  std::set<std::string> members_;  // the subkeys that the scripts have named
+  size_t popped_members_ = 0;
+  size_t calls_ = 0;
+  size_t written_bytes_ = 0;
+  bool has_missed_ = false;
+};
+
+}  // namespace vordb::redis

@@ -1,0 +1,78 @@
+// Lua patterns (Lua 5.1 Reference Manual, section 5.4.1). The matcher of the Lua library cannot be
+// interrupted, and recurses once per quantifier, so a script could hang or crash a node with it.
+// This one counts its steps, and backtracks without recursion.
+#pragma once
+
+#include <bitset>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+namespace vordb::redis {
+
+class LuaPattern {
+ public:
+  struct Span {
+    size_t begin = 0;
+    size_t end = 0;
+    bool is_position = false;  // the capture "()"
+  };
+
+  // `allows_anchor` is false for gmatch, in which a leading '^' is an ordinary character.
+  LuaPattern(std::string_view pattern, bool allows_anchor);
+
+  // Null unless the pattern is malformed, in which case find() must not be called.
+  const char* error() const { return error_; }
+  bool is_anchored() const { return is_anchored_; }
+
+  // Returns the first match at or after `start`, which is at most the size of `text`. Subtracts the
+  // work from `steps`, and returns nullopt once that is negative.
+  std::optional<Span> find(std::string_view text, size_t start, int64_t& steps);
+  // The captures of the last match.
+  const std::vector<Span>& captures() const { return captures_; }
+
+ private:
+  using ByteSet = std::bitset<256>;
+  enum class Kind : uint8_t {
+    kOne,
+    kOptional,
+    kGreedy,
+    kLazy,
+    kOpen,
+    kClose,
+    kBackReference,
+    kBalanced,
+    kFrontier,
+    kEnd,
+  };
+  struct Item {
+    Kind kind = Kind::kOne;
+    ByteSet bytes = {};
+    uint8_t capture = 0;
+    char opener = 0, closer = 0;  // for kBalanced
+  };
+  // A repetition that could also have matched another number of bytes.
+  struct Choice {
+    size_t item = 0;
+    size_t begin = 0;
+    size_t end = 0;
+  };
+
+  void parse_item(std::string_view& rest, std::vector<uint8_t>& open_captures);
+  void parse_special(std::string_view& rest, const std::vector<uint8_t>& open_captures);
+  ByteSet parse_class(std::string_view& rest);
+  ByteSet parse_set(std::string_view& rest);
+
+  std::optional<size_t> match_at(std::string_view text, size_t position, int64_t& steps);
+  bool advance(size_t index, std::string_view text, size_t& position, int64_t& steps);
+  bool backtrack(std::string_view text);
+
+  const char* error_ = nullptr;
+  bool is_anchored_ = false;
+  std::vector<Item> items_;
+  std::vector<Span> captures_;
+  std::vector<Choice> choices_;
+};
+
+}  // namespace vordb::redis

@@ -1,0 +1,190 @@
+"""Tests that several nodes act as one Redis: commands, scripts, RENAME and pub/sub, also during restarts."""
+
+import contextlib
+import itertools
+import socket
+import time
+import unittest
+
+import redis
+from redis.backoff import ConstantBackoff
+from redis.retry import Retry
+
+from harness import BIN_DIR, run, wait_until
+from redis_harness import RedisTest, Workers, encode, plain
+
+RETRY = dict(retry=Retry(ConstantBackoff(0.02), 500), retry_on_error=[redis.ConnectionError])
+
+
+def failover_pool(ports):
+    """Returns a redis-py pool whose connections take the next port whenever they connect."""
+    cycle = itertools.cycle(ports)
+
+    class Connection(redis.Connection):
+        def _connect(self):
+            for self.port in cycle:
+                with contextlib.suppress(ConnectionError):
+                    return super()._connect()
+
+    return redis.ConnectionPool(connection_class=Connection, **RETRY)
+
+
+class ClusterTest(RedisTest):
+    def start(self, size=3, *flags):
+        self.nodes = self.start_cluster(size, *flags)
+        return [self.connect(node.redis_port) for node in self.nodes]
+
+    def test_a_client_that_alternates_between_nodes_sees_one_server(self):
+        clients = itertools.cycle(self.start())
+        for key in range(150):
+            for command, expected in [(["SET", key, 1, "NX"], b"OK"), (["SET", key, 2, "NX"], None), (["INCR", key], 2),
+                                      (["GETDEL", key], b"2"), (["GETDEL", key], None), (["SADD", key, "m"], 1),
+                                      (["RENAME", key, "new"], b"OK"), (["SREM", "new", "m"], 1),
+                                      (["EXISTS", key, "new"], 0), (["PERSIST", key], 0)]:
+                self.assertEqual(next(clients).call(*command), expected, command)
+        self.assertEqual(self.fallbacks(self.nodes), 0)
+
+    def test_a_lock_and_a_counter_are_exact_during_a_rolling_restart(self):
+        self.start()[0].call("SET", "guarded", 0)
+        pool = failover_pool([node.redis_port for node in self.nodes])
+        self.addCleanup(pool.disconnect)
+        client, numbers = redis.Redis(connection_pool=pool), []
+
+        def increment():
+            with client.lock("lock", timeout=60, sleep=0.002):
+                client.set("guarded", int(client.get("guarded")) + 1)
+            numbers.append(client.incr("unique"))
+
+        with Workers(6, increment):
+            fallbacks = self.restart_one_by_one(self.nodes)
+        self.assertEqual((fallbacks, int(client.get("guarded"))), (0, len(numbers)))
+        self.assertEqual(sorted(numbers), list(range(1, len(numbers) + 1)))
+        wait_until("the homes are spread evenly",
+                   lambda: all(node.metric("vordb_home_vnodes") >= 15 for node in self.nodes))
+        self.assertEqual([node.metric("vordb_started_after_failure") for node in self.nodes], [0, 0, 0])
+
+    def test_a_crash_causes_counted_fallbacks_without_waiting_for_the_failure_detector(self):
+        client = self.start(3, "--write-quorum-timeout-ms", 1000)[0]
+        client.call("SET", "k", 1)
+        self.nodes[2].kill()
+        # Only a command that is in flight when the connection closes can fail.
+        replies = [client.call("INCR", key) for key in range(100)]
+        self.assertGreaterEqual(replies.count(1), 99, replies)
+        self.assertGreater(self.fallbacks(self.nodes[:2]), 10)
+        self.start_nodes([self.nodes[2]])
+        self.assertEqual(self.nodes[2].metric("vordb_started_after_failure"), 1)
+
+    def test_one_of_two_nodes_serves_a_database_that_was_never_used(self):
+        client = self.start(2)[0]
+        self.nodes[1].kill()
+        wait_until("a write succeeds", lambda: client.call("SET", "k", 1) == b"OK")
+        self.assertEqual([client.call("INCR", key) for key in range(20)], [1] * 20)
+        self.start_nodes([self.nodes[1]])
+        other = self.connect(self.nodes[1].redis_port)
+        wait_until("the other node has the data", lambda: other.call("MGET", *range(20)) == [b"1"] * 20)
+
+    def test_scripts(self):
+        a, b, c = self.start()
+        name = a.call("SCRIPT", "LOAD", "return redis.call('incrby', KEYS[1], ARGV[1])")
+        self.assertEqual([each.call("EVALSHA", name, 1, "n", 2) for each in (b, c, a)], [2, 4, 6])
+        self.assertIn("read-only", b.call("EVALSHA_RO", name, 1, "n", 2))
+        for rest, error in [("redis.pcall('get', KEYS[2])", "only one key"), ("while true do end", "instructions"),
+                            ("for i = 1, 2000 do redis.call('hget', KEYS[1], i) pcall(error) end", "WRONGTYPE")]:
+            self.assertIn(error, c.call("EVAL", "redis.call('incr', KEYS[1]) " + rest, 2, "n", "other"))
+        # An error keeps the earlier writes, but an abort does not.
+        self.assertEqual(a.call("GET", "n"), b"7")
+
+        a.call("HSET", "chain", *itertools.chain(*((i, i + 1) for i in range(20_000))))
+        follow = "local at = 0 for i = 1, ARGV[1] do at = redis.call('hget', KEYS[1], at) end return at"
+        self.assertEqual(b.call("EVAL", follow, 1, "chain", 50), b"50")
+        total = "local n = 0 for i = 1, ARGV[1] do n = n + redis.call('hincrby', KEYS[1], i, 1) end return n"
+        self.assertEqual(b.call("EVAL", total, 1, "chain", 1000), sum(range(3, 1003)))
+        self.assertIn("1,000 different members", b.call("EVAL", total, 1, "chain", 1001))
+        self.assertIn("too much data", b.call("EVAL", "return redis.call('hgetall', KEYS[1])", 1, "chain"))
+        a.call("SADD", "set", *range(20_000))
+        popped = c.call("EVAL", "local t = {} for i = 1, 50 do t[i] = redis.call('spop', KEYS[1]) end return t", 1, "set")
+        self.assertEqual((len(set(popped)), a.call("SCARD", "set")), (50, 19_950))
+
+        # Traefik's rate limiter reads these fields by position.
+        a.call("HSET", "bucket", "last", 1, "tokens", 2)
+        self.assertEqual(b.call("EVAL", "return redis.call('hgetall', KEYS[1])", 1, "bucket"),
+                         [b"last", b"1", b"tokens", b"2"])
+        self.assertEqual([c.call("SCRIPT", "FLUSH"), a.call("SCRIPT", "EXISTS", name)], [b"OK", [0]])
+
+    def test_a_queue_of_slow_scripts_does_not_block_the_node(self):
+        (client,) = self.start(1)
+        client.call("SET", "k", 1)
+        senders = [self.connect(self.nodes[0].redis_port) for _ in range(8)]
+        for number, sender in enumerate(senders):
+            sender.socket.sendall(encode("EVAL", "while true do end", 1, number) * 8)
+        self.assertIn("instructions", plain(senders[0].read()))
+        self.assertEqual(client.call("GET", "k"), b"1")
+        # A blocked node would have answered all scripts by now.
+        self.assertLess(self.nodes[0].metric("vordb_request_duration_seconds_count", 'operation="redis_write"'), 50)
+
+    def test_rename_loses_no_concurrent_write(self):
+        a, b, _ = self.start()
+        added = itertools.count()
+        with Workers(1, lambda: (b.call("SADD", "source", next(added)), time.sleep(0.002))):
+            replies = [a.call("RENAME", "source", f"target{i}") for i in range(100)]
+        self.assertIn(b"OK", replies)
+        self.assertEqual(len(a.call("SUNION", "source", *(f"target{i}" for i in range(100)))), next(added))
+        a.call("SADD", "large", *range(1001))
+        self.assertIn("limited to keys of 1,000 members", a.call("RENAME", "large", "x"))
+        self.assertEqual(a.call("EXISTS", "large", "x"), 1)
+
+    def test_messages_reach_all_nodes_in_order(self):
+        self.nodes = [self.make_node(name) for name in "abc"]
+        for shards, node in enumerate(self.nodes, 2):
+            node.flags[node.flags.index("--shards") + 1] = shards
+        self.start_nodes(self.nodes)
+        a, b, c = (self.connect(node.redis_port) for node in self.nodes)
+        local = self.connect(self.nodes[0].redis_port)
+        self.assertEqual(local.call("SUBSCRIBE", "news"), [b"subscribe", b"news", 1])
+        self.assertEqual(b.call("SUBSCRIBE", "news"), [b"subscribe", b"news", 1])
+        c.call("HELLO", 3)
+        self.assertEqual(c.pipeline([["PSUBSCRIBE", "n*"]])[0][0], ">")
+        self.assertIn("only (P|S)SUBSCRIBE", b.call("GET", "k"))
+        self.assertEqual([a.call("PUBSUB", *words) for words in (["NUMSUB", "news", "x"], ["CHANNELS"], ["NUMPAT"])],
+                         [[b"news", 2, b"x", 0], [b"news"], 1])
+        messages = [b"%d" % i + b"." * (100_000 if i % 20 == 0 else 0) for i in range(2000)]
+        self.assertEqual(a.pipeline([["PUBLISH", "news", each] for each in messages]), [(":", 1)] * 2000)
+        for client, head in (local, [b"message"]), (b, [b"message"]), (c, [b"pmessage", b"n*"]):
+            self.assertEqual([plain(client.read()) for _ in messages], [[*head, b"news", each] for each in messages])
+        self.assertEqual([c.call("GET", "k"), b.call("UNSUBSCRIBE"), b.call("GET", "k")],
+                         [None, [b"unsubscribe", b"news", 0], None])
+
+    def test_a_subscriber_that_does_not_read_is_disconnected(self):
+        a, b = self.start(2)
+        b.call("SUBSCRIBE", "c")
+        b.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        for _ in range(60):
+            a.call("PUBLISH", "c", b"x" * 1_000_000)
+        wait_until("the subscription has ended", lambda: a.call("PUBSUB", "NUMSUB", "c") == [b"c", 0])
+        wait_until("the connection is closed",
+                   lambda: self.nodes[1].metric("vordb_connections", 'protocol="redis"') == 0)
+
+    def test_permissions(self):
+        run(BIN_DIR / "vordb-cli", "secret", self.directory / "admin.secret")
+        node = self.make_node("node", "--admin-secret-file", "admin.secret")
+        node.start()
+        admin = ["--secret-file", self.directory / "admin.secret"]
+        wait_until("the node is ready", lambda: "__default_lww__" in node.cli(*admin, "bucket", "list", status=None))
+        commands = [["SET", "k", 1], ["RENAME", "k", "k"], ["EVAL", "return 1", 0], ["EVAL_RO", "return 1", 0],
+                    ["SCRIPT", "LOAD", "return 1"], ["PUBLISH", "c", 1], ["SUBSCRIBE", "c"]]
+        for name, grant, allowed in [("a", "read,write:redis-0", [0, 1]), ("b", "read,script:redis-0", [3, 4]),
+                                     ("c", "read,write,script:redis-0", [0, 1, 2, 3, 4]), ("d", "script:redis-0", []),
+                                     ("e", "write:redis-pubsub", [5]), ("f", "read:redis-pubsub", [6])]:
+            client = self.connect(node.redis_port)
+            client.call("AUTH", name, node.cli(*admin, "user", "create", name, "--grant", grant).split()[0])
+            self.assertEqual([i for i, each in enumerate(commands) if not str(client.call(*each)).startswith("NOPERM")],
+                             allowed, grant)
+        node.cli(*admin, "user", "revoke", "f", "read:redis-pubsub")
+        publisher = self.connect(node.redis_port)
+        publisher.call("AUTH", "admin", (self.directory / "admin.secret").read_text().strip())
+        publisher.call("PUBLISH", "c", "secret")
+        self.assertRaises(ConnectionResetError, client.read)
+
+
+if __name__ == "__main__":
+    unittest.main()
