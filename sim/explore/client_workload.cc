@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "core/types/redis/commands/resp.h"
+#include "core/types/redis/data/key_layout.h"
 
 namespace vordb::sim::explore {
 
@@ -15,6 +17,13 @@ std::string element(size_t index) { return std::string(1, char('a' + index)); }
 
 size_t index_of(const std::string& element) { return size_t(element[0] - 'a'); }
 
+ClientRequest make_redis_request(Operation operation, const redis::ArgumentList& command) {
+  ClientRequest request = make_request(operation);
+  request.key = redis::stored_key(request.key);
+  request.value = redis::encode_command(command);
+  return request;
+}
+
 }  // namespace
 
 ClientRequest make_request(Operation operation) {
@@ -25,10 +34,25 @@ ClientRequest make_request(Operation operation) {
   return request;
 }
 
+ClientRequest ClientWorkload::make_read() const {
+  return is_redis_ ? make_redis_request(Operation::kRedisRead, {"smembers", "k"})
+                   : make_request(Operation::kSetMembers);
+}
+
+std::vector<std::string> ClientWorkload::elements_of(const ClientReply& reply) const {
+  if (!is_redis_) return reply.items;
+  redis::ArgumentList members;
+  std::string_view encoded = reply.value;
+  redis::take_command(encoded, &members);
+  return {members.begin(), members.end()};
+}
+
 void ClientWorkload::write(size_t node, SmallCluster& cluster, PathReport& report) {
   VORDB_ASSERT(writes_ < 32, "a model supports at most 32 writes");
   ClientRequest request = make_request(Operation::kSetAdd);
   request.elements = {element(writes_)};
+  if (is_redis_)
+    request = make_redis_request(Operation::kRedisWrite, {"sadd", "k", element(writes_)});
   report.log("client adds '" + element(writes_) + "' via " + SmallCluster::name(node));
   const ClientId client = cluster.submit(node, std::move(request));
   pending_.push_back({client, node, ElementMask{1} << writes_++, true});
@@ -37,22 +61,26 @@ void ClientWorkload::write(size_t node, SmallCluster& cluster, PathReport& repor
 void ClientWorkload::read(size_t node, SmallCluster& cluster, PathReport& report) {
   ++reads_;
   report.log("client reads the set via " + SmallCluster::name(node));
-  const ClientId client = cluster.submit(node, make_request(Operation::kSetMembers));
+  const ClientId client = cluster.submit(node, make_read());
   pending_.push_back({client, node, is_strict_ ? required_elements_ : 0, false});
 }
 
 void ClientWorkload::final_read(size_t node, SmallCluster& cluster, PathReport& report) {
-  const PendingRequest last{cluster.submit(node, make_request(Operation::kSetMembers)), node,
-                            required_elements_, false};
+  const PendingRequest last{cluster.submit(node, make_read()), node, required_elements_, false};
   const ClientReply* reply = cluster.await(last.client, kReplyTimeoutTicks);
   if (reply && reply->kind != ClientReply::Kind::kError)
-    return check_read(last, reply->items, report);
+    return check_read(last, elements_of(*reply), report);
   report.fail(Property::kFinalReadAgreement,
               "final read via " + SmallCluster::name(node) +
                   " failed: " + (reply ? reply->error.message : std::string("no response")));
 }
 
 void ClientWorkload::poll(SmallCluster& cluster, uint64_t latest_epoch, PathReport& report) {
+  if (cluster.fallbacks() != 0) {
+    is_strict_ = false;
+    for (PendingRequest& pending : pending_)
+      pending.elements = pending.is_write ? pending.elements : 0;
+  }
   for (size_t i = 0; i < pending_.size();) {
     const ClientReply* reply = cluster.reply(pending_[i].client);
     if (!reply) {
@@ -73,7 +101,7 @@ void ClientWorkload::check_reply(const PendingRequest& pending, const ClientRepl
                                  PathReport& report) {
   const bool failed = reply.kind == ClientReply::Kind::kError;
   if (!pending.is_write) {
-    if (!failed) return check_read(pending, reply.items, report);
+    if (!failed) return check_read(pending, elements_of(reply), report);
     return report.log("read via " + SmallCluster::name(pending.node) +
                       " failed: " + reply.error.message);
   }
@@ -114,6 +142,7 @@ void ClientWorkload::check_read(const PendingRequest& read, const std::vector<st
 }
 
 void ClientWorkload::add_to(Fingerprint& fingerprint) const {
+  fingerprint.add(is_strict_);
   fingerprint.add(writes_);
   fingerprint.add(reads_);
   fingerprint.add(required_elements_);

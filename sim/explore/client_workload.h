@@ -21,7 +21,9 @@ ClientRequest make_request(Operation operation);
 class ClientWorkload {
  public:
   // If `is_strict` (W + R > N), reads must include all writes acknowledged before they started.
-  explicit ClientWorkload(bool is_strict) : is_strict_(is_strict) {}
+  // If `is_redis`, the set is a Redis key, and that holds until a node counts a fallback.
+  explicit ClientWorkload(bool is_strict, bool is_redis = false)
+      : is_strict_(is_strict), is_redis_(is_redis) {}
 
   // Adds the next element ('a', then 'b', ...) through `node`.
   void write(size_t node, SmallCluster& cluster, PathReport& report);
@@ -60,11 +62,14 @@ class ClientWorkload {
     bool is_write = false;
   };
 
+  ClientRequest make_read() const;
+  std::vector<std::string> elements_of(const ClientReply& reply) const;
   void check_reply(const PendingRequest& pending, const ClientReply& reply, PathReport& report);
   void check_read(const PendingRequest& read, const std::vector<std::string>& items,
                   PathReport& report);
 
   bool is_strict_;
+  bool is_redis_;
   size_t writes_ = 0;
   size_t reads_ = 0;
   size_t acknowledged_writes_ = 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/cluster/config/homes.h"
 #include "core/cluster/config/partition_moves.h"
 #include "core/cluster/consensus/config_operations.h"
 
@@ -32,6 +33,10 @@ std::optional<Configuration> ConfigLog::next_with(const ConfigEntry& entry,
                                                   const SmallCluster& cluster) const {
   Configuration next = successor(newest());
   const NodeNumber node = SmallCluster::number(entry.node);
+  const auto move_home_to = [&](NodeNumber to) {
+    return std::vector<HomeMove>{
+        {{3, kPartition}, newest().partitions[kPartition].partition_version, to}};
+  };
   switch (entry.kind) {
     case ConfigEntry::Kind::kMove: {
       std::vector<NodeNumber> owners;
@@ -50,7 +55,18 @@ std::optional<Configuration> ConfigLog::next_with(const ConfigEntry& entry,
     case ConfigEntry::Kind::kRemoveLost:
       cluster::remove_member(next, node);
       break;
+    case ConfigEntry::Kind::kClaim:
+      return cluster::claim_homes(newest(), move_home_to(node)).value_or(next);
+    case ConfigEntry::Kind::kStop:
+      return *cluster::stop_member(newest(), node,
+                                   move_home_to(SmallCluster::number(entry.owners[0])));
+    case ConfigEntry::Kind::kExit:
+      // The stop is the only admin request of its model.
+      if (!cluster.change_result(1)) return std::nullopt;
+      cluster::remove_member(next, node);
+      break;
   }
+  cluster::update_homes(newest(), next);
   return next;
 }
 

@@ -21,12 +21,17 @@ struct ConfigEntry {
     kCutOver,     // completes the move once enough new owners have the data
     kLeave,       // removes `node` after it has handed off all its data
     kRemoveLost,  // removes `node`, whose disk is lost
+    kClaim,       // makes `node` the home
+    kStop,        // `node` begins to stop, and gives the home to `owners[0]` if it has it
+    kExit,        // like kRemoveLost, once the stopping `node` reports that it may exit
   };
   Kind kind = Kind::kMove;
   std::vector<size_t> owners;
   size_t node = 0;
 
-  bool removes_node() const { return kind == Kind::kLeave || kind == Kind::kRemoveLost; }
+  bool removes_node() const {
+    return kind == Kind::kLeave || kind == Kind::kRemoveLost || kind == Kind::kExit;
+  }
 };
 
 class ConfigLog {

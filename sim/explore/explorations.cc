@@ -230,6 +230,29 @@ std::vector<Exploration> move_explorations() {
   };
 }
 
+// A Redis key with W=1 and R=1 changes its home during a write and a later read.
+Exploration home_change(std::string_view name, std::string_view description,
+                        std::vector<ConfigEntry> entries, size_t writer, size_t reader) {
+  Exploration exploration{.name = name, .description = description};
+  exploration.model = three_owners(1, 1, 0, 1, 1);
+  exploration.model.is_redis = true;
+  exploration.model.entries = std::move(entries);
+  exploration.exhaustive = false;
+  exploration.deviations = 1;
+  exploration.deviation_kinds = {Step::Kind::kLose, Step::Kind::kDelay, Step::Kind::kWithhold};
+  exploration.writers = {writer};
+  exploration.readers = {reader};
+  return exploration;
+}
+
+std::vector<Exploration> home_explorations() {
+  using Kind = ConfigEntry::Kind;
+  return {home_change("home-stop", "a home hands over, and is destroyed as soon as it may exit",
+                      {{Kind::kClaim, {}, 1}, {Kind::kStop, {2}, 1}, {Kind::kExit, {}, 1}}, 0, 2),
+          home_change("home-back", "the home moves to another owner and back",
+                      {{Kind::kClaim, {}, 1}, {Kind::kClaim, {}, 0}}, 1, 0)};
+}
+
 std::vector<Exploration> consensus_explorations() {
   return {
       exhaustive_admin_exploration("create", "paxos-create", "a bucket is created", 0),
@@ -250,8 +273,8 @@ std::vector<Exploration> consensus_explorations() {
 const std::vector<Exploration>& explorations() {
   static const std::vector<Exploration> all = [] {
     std::vector<Exploration> joined;
-    for (const auto& group :
-         {replication_explorations(), move_explorations(), consensus_explorations()})
+    for (const auto& group : {replication_explorations(), move_explorations(), home_explorations(),
+                              consensus_explorations()})
       joined.insert(joined.end(), group.begin(), group.end());
     return joined;
   }();

@@ -33,6 +33,7 @@ class SmallCluster final : private TestCluster {
   // Starts one more node, which joins through `seed`.
   void add_node(size_t seed);
 
+  using TestCluster::fallbacks;
   using TestCluster::is_up;
   using TestCluster::nodes;
   static NodeNumber number(size_t node) { return NodeNumber(node + 1); }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/base/assert.h"
+#include "core/cluster/config/homes.h"
 #include "sim/machine/message_coverage.h"
 
 namespace vordb::sim::explore {
@@ -25,6 +26,7 @@ std::string text_of(const Partition& partition) {
   std::string text = list(partition.owners);
   if (partition.move_epoch != 0) text += "->" + list(partition.next_owners);
   if (!partition.draining_owners.empty()) text += ", draining: " + list(partition.draining_owners);
+  for (const Home& home : partition.homes) text += ", home: " + list({home.node});
   return text;
 }
 
@@ -40,12 +42,13 @@ ConfigLog initial_config_log(const Model& model, const Configuration& bootstrapp
   if (!model.commands.empty()) return config_log;  // such models have no data requests
   BucketConfig bucket;
   bucket.name = "b";
-  bucket.type = BucketType::kOrswot;
+  bucket.type = model.is_redis ? BucketType::kRedis : BucketType::kOrswot;
   bucket.replication_n = model.n;
   bucket.write_quorum = model.w;
   bucket.read_quorum = model.r;
   absl::StatusOr<Configuration> with_bucket = create_bucket(config_log.newest(), bucket);
   VORDB_ASSERT(with_bucket.ok(), "the model's bucket configuration is invalid");
+  cluster::update_homes(config_log.newest(), *with_bucket);
   config_log.append(*std::move(with_bucket));
   return config_log;
 }
@@ -92,7 +95,7 @@ SystemState::SystemState(const Model& model)
     : model_(&model),
       cluster_(model.nodes, model.commands.empty() ? kRequestTimeoutMs : kAdminTimeoutMs),
       config_log_(initial_config_log(model, cluster_.config_of(0))),
-      clients_(model.has_strict_reads()),
+      clients_(model.has_strict_reads(), model.is_redis),
       admin_workload_(model.commands) {
   if (runs_paxos()) return;
   cluster_.use_external_config_log();
@@ -223,7 +226,10 @@ bool SystemState::commit_next_entry(PathReport& report) {
   const ConfigEntry& entry = model_->entries[committed_entries_];
   if (!config_log_.try_append(config_log_.next_with(entry, cluster_))) return false;
   ++committed_entries_;
+  if (entry.kind == ConfigEntry::Kind::kStop)
+    cluster_.submit_change(entry.node, {ClusterChange::Kind::kStop, 0, ""});
   if (entry.removes_node()) {
+    if (entry.kind == ConfigEntry::Kind::kExit) clients_.abandon_requests(entry.node);
     cluster_.destroy(entry.node);
     report.log(SmallCluster::name(entry.node) + " is removed and its disk is destroyed");
   }

@@ -49,6 +49,7 @@ void ClusterHarness::on_send(size_t from, std::optional<size_t> to, const Addres
                              const pb::PeerMessage& message) {
   if (!to) return;
   sent_messages.push_back({from, *to, message.SerializeAsString(), addressing.to});
+  if (link_filter && link_filter(from, *to, message)) return;
   if (!drop_filter || !drop_filter(message)) in_flight_.push_back(sent_messages.back());
 }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -31,9 +32,10 @@ class ClusterHarness final : public TestCluster {
   // Submits the request, calls settle(), and returns reply().
   const ClientReply* execute(size_t node, ClientRequest request);
 
-  // Admin requests. Both call settle() afterwards. The result of a membership change is discarded.
+  // Admin requests. Both call settle() afterwards.
   void start_scrub(size_t node);
   void change_cluster(size_t node, const ClusterChange& change);
+  std::map<uint64_t, std::optional<ClientError>> change_replies;  // by request
 
   // ---- peers
   struct SentMessage {
@@ -45,6 +47,9 @@ class ClusterHarness final : public TestCluster {
   std::vector<SentMessage> sent_messages;  // all peer messages since a test last cleared it
   // If set, messages for which it returns true are dropped.
   std::function<bool(const pb::PeerMessage&)> drop_filter;
+
+  // Like `drop_filter`, for a test that needs the sender and the receiver.
+  std::function<bool(size_t from, size_t to, const pb::PeerMessage&)> link_filter;
 
   // From now on, drops all data-carrying messages from this node.
   void drop_data_from(size_t node);
@@ -73,6 +78,9 @@ class ClusterHarness final : public TestCluster {
   void on_send(size_t from, std::optional<size_t> to, const Addressing& addressing,
                const pb::PeerMessage& message) override;
   void on_violation(size_t node, std::string_view constraint) override;
+  void on_change_reply(ClusterChangeReply&& reply) override {
+    change_replies[reply.request] = std::move(reply.error);
+  }
   bool settle(size_t node);
 
   std::deque<SentMessage> in_flight_;

@@ -1,0 +1,54 @@
+#include "sim/checkers/redis_history.h"
+
+#include <doctest/doctest.h>
+
+namespace vordb::sim::redis_history_test {
+
+namespace {
+
+struct History {
+  uint64_t begin(const char* command) { return history.begin(split_redis_commands(command)); }
+  void end(uint64_t id, const char* reply) { history.end(id, RedisValue::parse(reply)); }
+  void run(const char* command, const char* reply) { end(begin(command), reply); }
+  bool is_linearizable() {
+    Findings findings;
+    history.check_and_excuse(findings);
+    return findings.violations().empty();
+  }
+
+  RedisHistory history{"k"};
+};
+
+}  // namespace
+
+TEST_CASE("redis history: a read may miss a write only if the two overlap") {
+  for (const bool overlaps : {false, true}) {
+    History h;
+    const uint64_t write = h.begin("SET k 1");
+    if (!overlaps) h.end(write, "+OK\r\n");
+    h.run("GET k", "$-1\r\n");
+    if (overlaps) h.end(write, "+OK\r\n");
+    CHECK(h.is_linearizable() == overlaps);
+  }
+}
+
+TEST_CASE("redis history: two concurrent clients cannot both take a lock") {
+  History h;
+  const uint64_t first = h.begin("SET k 1 NX");
+  h.run("SET k 2 NX", "+OK\r\n");
+  h.end(first, "+OK\r\n");
+  CHECK_FALSE(h.is_linearizable());
+}
+
+TEST_CASE("redis history: an uncertain write takes effect at any later time, but only once") {
+  for (const bool repeats : {false, true}) {
+    History h;
+    h.run("INCRBY k 1", "-UNCERTAIN timeout\r\n");
+    h.run("GET k", "$-1\r\n");
+    h.run("GETDEL k", "$1\r\n1\r\n");
+    h.run("GET k", repeats ? "$1\r\n1\r\n" : "$-1\r\n");
+    CHECK(h.is_linearizable() == !repeats);
+  }
+}
+
+}  // namespace vordb::sim::redis_history_test

@@ -1,0 +1,264 @@
+// The failures that the rules in docs/internals/homes.md prevent, on three nodes with W=1 and R=1.
+#include <doctest/doctest.h>
+
+#include <string>
+
+#include "core/types/redis/commands/program.h"
+#include "core/types/redis/testing/redis_test_support.h"
+#include "proto/peer.pb.h"
+#include "sim/histories/cluster_harness.h"
+
+namespace vordb::sim::home_test {
+
+namespace {
+
+constexpr const char* kNull = "$-1\r\n";
+
+ClientRequest redis_request(const std::string& command) {
+  ClientRequest request;
+  request.value = encode_inline_commands(command);
+  request.operation = redis::Program(request.value).runs_on_owner() ? Operation::kRedisWrite
+                                                                    : Operation::kRedisRead;
+  request.bucket = "redis-0";
+  request.key = redis::stored_key("k");
+  return request;
+}
+
+// All commands use the key `k`. Its first home is `a`, and the other owners are `b` and `c`.
+struct Cluster {
+  Cluster() {
+    for (int i = 0; i < 3; ++i) harness.add_node();
+    harness.run_for(15'000);
+    ClientRequest open;
+    open.operation = Operation::kRedisOpen;
+    open.bucket = "redis-0";
+    harness.submit(0, open);
+    harness.run_for(3'000);
+    const auto owners = harness.shard(0).configuration()->owners(placement);
+    a = owners[0] - 1, b = owners[1] - 1, c = owners[2] - 1;
+    REQUIRE(home(a) == a);
+  }
+
+  size_t home(size_t seen_by) {
+    return harness.shard(seen_by).configuration()->home(placement).node - 1;
+  }
+  // Returns the reply, or the message of the error.
+  std::string await(ClientId client) {
+    for (harness.settle(); !harness.reply(client);) harness.run_for(kTickMs);
+    return harness.reply(client)->value + harness.reply(client)->error.message;
+  }
+  std::string run(size_t node, const std::string& command) {
+    return await(harness.submit(node, redis_request(command)));
+  }
+  // Starts a handover, and returns a function that tells whether the node may exit.
+  auto stop(size_t node) {
+    harness.change_cluster(node, {ClusterChange::Kind::kStop, node, ""});
+    return [this, node] { return harness.change_replies.contains(node); };
+  }
+  // Stops a node as its process would, and requires that this counts as planned.
+  void stop_and_exit(size_t node) {
+    for (const auto may_exit = stop(node); !may_exit();) harness.run_for(kTickMs);
+    CHECK_FALSE(harness.change_replies.at(node));
+    harness.stop(node);
+  }
+
+  ClusterHarness harness;
+  PlacementId placement{3, redis::partition_of(redis::stored_key("k"), 8)};
+  size_t a = 0, b = 0, c = 0;
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(Cluster, "H2: a restarted home does not execute while it lacks a single write") {
+  harness.stop(a);
+  harness.run_for(6'000);
+  CHECK(run(b, "SET k 1") == "+OK\r\n");
+  harness.drop_filter = [](const pb::PeerMessage& m) {
+    return m.has_delta() || m.has_gossip() || m.has_push();
+  };
+  REQUIRE(harness.restart(a).ok());
+  harness.run_for(2'000);
+  CHECK(run(a, "SET k 2 NX") == kNull);
+  harness.drop_filter = nullptr;
+  harness.run_for(2'000);
+  const uint64_t fallbacks = harness.fallbacks();
+  CHECK(run(c, "GET k") == "$1\r\n1\r\n");
+  CHECK(harness.fallbacks() == fallbacks);
+}
+
+TEST_CASE_FIXTURE(Cluster, "H2: late writes to other buckets do not end a home's readiness") {
+  harness.drop_data_from(b);
+  for (int i = 0; i < 200; ++i) {
+    ClientRequest put;
+    put.operation = Operation::kPut;
+    put.key = std::to_string(i);
+    harness.submit(b, put);
+    harness.run_for(kTickMs);
+    CHECK(run(c, "INCR k") == ":" + std::to_string(i + 1) + "\r\n");
+  }
+  CHECK(harness.fallbacks() == 0);
+}
+
+TEST_CASE_FIXTURE(Cluster, "H2: a home that omits a silent peer serves, and counts each command") {
+  // The peer sends heartbeats, as one with a stalled disk does, but does not respond to probes.
+  harness.drop_filter = [&](const pb::PeerMessage& m) {
+    return m.has_home_status() && m.from_node() == harness.number(c);
+  };
+  REQUIRE(harness.restart(a).ok());
+  harness.run_for(2'000);
+  CHECK(run(a, "INCR k") == ":1\r\n");
+  CHECK(harness.fallbacks() == 1);
+  harness.stop(c);
+  harness.run_for(6'000);
+  CHECK(run(a, "INCR k") == ":2\r\n");
+  CHECK(harness.fallbacks() == 2);
+}
+
+TEST_CASE_FIXTURE(Cluster, "H2: a home fetches the writes from the other side of a partition") {
+  const auto isolate = [&](bool drops_all) {
+    harness.link_filter = [=, this](size_t from, size_t to, const pb::PeerMessage& m) {
+      return (from == a || to == a) && (drops_all || m.has_delta() || m.has_gossip());
+    };
+  };
+  isolate(true);
+  harness.run_for(6'000);
+  CHECK(run(b, "SET k 1") == "+OK\r\n");
+  CHECK(harness.fallbacks() == 1);
+  isolate(false);
+  harness.run_for(2'000);
+  CHECK(run(a, "GET k") == "$1\r\n1\r\n");
+}
+
+TEST_CASE_FIXTURE(Cluster, "H3: a slow home is awaited, and an unanswered write is not resent") {
+  harness.drop_data_from(a);
+  CHECK(run(a, "SET k 1") == "+OK\r\n");
+  harness.drop_filter = [](const pb::PeerMessage& m) {
+    return m.has_read_reply() || m.has_mutate_reply() || m.has_delta() || m.has_gossip();
+  };
+  const ClientId read = harness.submit(b, redis_request("EXISTS k"));
+  const ClientId write = harness.submit(c, redis_request("INCR k"));
+  harness.run_for(1'000);
+  CHECK_FALSE(harness.reply(read));
+  harness.drop_filter = nullptr;
+  CHECK(await(read) == ":1\r\n");
+  await(write);
+  CHECK(harness.reply(write)->error.outcome == Outcome::kUnknown);
+  CHECK(run(b, "GET k") == "$1\r\n2\r\n");
+  CHECK(harness.fallbacks() == 0);
+}
+
+TEST_CASE_FIXTURE(Cluster, "H3: only READONLY reads use the nearest replica") {
+  harness.drop_data_from(a);
+  CHECK(run(a, "SET k 1") == "+OK\r\n");
+  ClientRequest stale = redis_request("GET k");
+  stale.allows_stale = true;
+  CHECK(await(harness.submit(b, stale)) == kNull);
+  CHECK(run(b, "GET k") == "$1\r\n1\r\n");
+}
+
+TEST_CASE_FIXTURE(Cluster, "H5: a stopping home stays until its successor has its writes") {
+  harness.drop_data_from(a);
+  CHECK(run(a, "SET k 1") == "+OK\r\n");
+  const auto may_exit = stop(a);
+  harness.run_for(500);
+  CHECK(home(b) != a);
+  const ClientId read = harness.submit(c, redis_request("GET k"));
+  harness.run_for(500);
+  CHECK_FALSE(may_exit());
+  harness.drop_filter = nullptr;
+  CHECK(await(read) == "$1\r\n1\r\n");
+  harness.run_for(1'000);
+  CHECK(may_exit());
+  CHECK(harness.fallbacks() == 0);
+}
+
+TEST_CASE_FIXTURE(Cluster, "H5: a stopping node stays until all members use the new homes") {
+  harness.link_filter = [&](size_t, size_t to, const pb::PeerMessage& m) {
+    return to == c && m.has_cluster_message() && !m.cluster_message().has_heartbeat();
+  };
+  const auto may_exit = stop(a);
+  harness.run_for(1'000);
+  CHECK(home(c) == a);
+  CHECK_FALSE(may_exit());
+  harness.link_filter = nullptr;
+  harness.run_for(1'500);
+  CHECK(may_exit());
+}
+
+TEST_CASE_FIXTURE(Cluster, "H5: a former home stays for its writes although it has no role") {
+  stop_and_exit(a);
+  const size_t second = home(b), third = b + c - second;
+  REQUIRE(harness.restart(a).ok());
+  // The claim of `a` is held back until after a write that no other owner receives.
+  harness.link_filter = [&](size_t from, size_t, const pb::PeerMessage& m) {
+    return from == a && m.cluster_message().has_accept() &&
+           !harness.shard(a).configuration()->is_stopping(harness.number(a));
+  };
+  harness.run_for(2'000);
+  REQUIRE(home(second) == second);
+  harness.drop_data_from(second);
+  CHECK(run(second, "SET k 1") == "+OK\r\n");
+  harness.link_filter = nullptr;
+  for (int i = 0; i < 200 && home(second) != a; ++i) harness.run_for(kTickMs);
+  REQUIRE(home(second) == a);
+  const auto may_exit = stop(second);
+  harness.run_for(500);
+  CHECK_FALSE(may_exit());
+  harness.drop_filter = nullptr;
+  harness.run_for(1'000);
+  CHECK(may_exit());
+  CHECK(run(third, "GET k") == "$1\r\n1\r\n");
+  CHECK(harness.fallbacks() == 0);
+}
+
+TEST_CASE_FIXTURE(Cluster, "H5: a rolling restart returns each home, without a fallback") {
+  int count = 0;
+  for (const size_t node : {a, b, c}) {
+    stop_and_exit(node);
+    CHECK(run((node + 1) % 3, "INCR k") == ":" + std::to_string(++count) + "\r\n");
+    REQUIRE(harness.restart(node).ok());
+    harness.run_for(2'000);
+    CHECK(run(node, "INCR k") == ":" + std::to_string(++count) + "\r\n");
+    CHECK(home(node) == a);
+  }
+  CHECK(harness.fallbacks() == 0);
+}
+
+TEST_CASE_FIXTURE(Cluster, "P1: a publisher waits for a slow member, but only for a second") {
+  ClientRequest publish;
+  publish.operation = Operation::kRedisBroadcast;
+  publish.value.assign(5 << 20, 'x');
+  harness.link_filter = [&](size_t, size_t to, const pb::PeerMessage& m) {
+    return to == b && m.has_broadcast();
+  };
+  CHECK(harness.execute(a, publish));
+  publish.value = "second";
+  const ClientId waiting = harness.submit(a, publish);
+  harness.run_for(900);
+  CHECK_FALSE(harness.reply(waiting));
+  harness.run_for(200);
+  CHECK(harness.reply(waiting));
+  CHECK(harness.execute(a, publish));
+  CHECK(harness.broadcasts(c).size() == 3);
+  harness.link_filter = nullptr;
+  harness.run_for(200);
+  REQUIRE(harness.broadcasts(b).size() == 1);
+  CHECK(harness.broadcasts(b)[0].follows_loss);
+}
+
+TEST_CASE_FIXTURE(Cluster, "L3: a query is repeated until all members have responded") {
+  ClientRequest query;
+  query.operation = Operation::kRedisBroadcast;
+  query.all_replicas = true;
+  harness.link_filter = [&](size_t, size_t to, const pb::PeerMessage& m) {
+    return to == b && m.has_broadcast();
+  };
+  const ClientId client = harness.submit(a, query, /*shard=*/1);
+  harness.run_for(300);
+  CHECK_FALSE(harness.reply(client));
+  harness.link_filter = nullptr;
+  await(client);
+  CHECK(harness.reply(client)->items.size() == 2);
+}
+
+}  // namespace vordb::sim::home_test
