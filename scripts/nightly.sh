@@ -11,7 +11,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
 steps=(asan tsan fuzz disk headers analyze lto rocksdb proofs properties explore canary seeds histories many
-  mutants page backup redis redis_soak console monitoring package containers compilers bench soak fresh)
+  mutants page backup redis redis_applications redis_soak console monitoring package containers compilers bench soak fresh)
 out=build/nightly
 
 limited() {
@@ -176,6 +176,10 @@ system_test() {
 step_backup() { build release vordb vordb-cli && system_test backup test; }
 
 step_redis() { build release vordb vordb-cli && system_test redis_external redis-clients; }
+
+step_redis_applications() {
+  build release vordb vordb-cli && system_test redis_applications redis-clients
+}
 
 step_redis_soak() { build release vordb vordb-cli && system_test redis_soak test; }
 
