@@ -90,6 +90,19 @@ groups:
           summary: "Replication lags by {{ $value | humanizeDuration }} on {{ $labels.instance }}."
           runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbreplicationlag
 
+      - alert: VorDBRedisOrderLost
+        # A crash also loses the node's count of fallbacks, so the restart after it is reported too.
+        expr: |-
+          (increase(vordb_redis_fallbacks_total[10m]) > 0
+            or vordb_redis_fallbacks_total > 0 unless vordb_redis_fallbacks_total offset 10m
+            or increase(vordb_lost_members_total[10m]) > 0
+            or vordb_started_after_failure == 1 and time() - process_start_time_seconds < 600)
+          and on (job) max by (job) (vordb_home_vnodes) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports a failure during which Redis locks and limits may not have been exact."
+          runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbredisorderlost
+
       - alert: VorDBDataCorrupt
         expr: |-
           max_over_time(vordb_corrupt_vnodes[1h]) > 0

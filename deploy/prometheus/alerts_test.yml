@@ -277,6 +277,28 @@ tests:
               summary: The p99 fsync latency of a is 995ms.
               runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbdiskslow
 
+  - name: one node counts fallbacks, and another restarts after a crash
+    interval: 1m
+    input_series:
+      - { series: 'vordb_home_vnodes{job="vordb", instance="a"}', values: "20x40" }
+      - { series: 'vordb_redis_fallbacks_total{job="vordb", instance="a"}', values: "0x14 7x25" }
+      - { series: 'vordb_started_after_failure{job="vordb", instance="b"}', values: "0x14 1x25" }
+      - { series: 'process_start_time_seconds{job="vordb", instance="b"}', values: "0x14 900x25" }
+    alert_rule_test:
+      - { alertname: VorDBRedisOrderLost, eval_time: 12m }
+      - alertname: VorDBRedisOrderLost
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: vordb, instance: a }
+            exp_annotations:
+              summary: a reports a failure during which Redis locks and limits may not have been exact.
+              runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbredisorderlost
+          - exp_labels: { severity: warning, job: vordb, instance: b }
+            exp_annotations:
+              summary: b reports a failure during which Redis locks and limits may not have been exact.
+              runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbredisorderlost
+      - { alertname: VorDBRedisOrderLost, eval_time: 30m }
+
   - name: a clock falls behind
     interval: 1m
     input_series:

@@ -3,6 +3,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <ctime>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -13,6 +14,8 @@
 
 namespace vordb::io {
 namespace {
+
+const time_t kStartTime = time(nullptr);
 
 using prometheus::MetricType;
 
@@ -46,6 +49,8 @@ double process_cpu_seconds() {
 void append_process_families(std::vector<prometheus::MetricFamily>* families) {
   append(families, "process_cpu_seconds_total", "Total user and system CPU time, in seconds.",
          MetricType::Counter, process_cpu_seconds());
+  append(families, "process_start_time_seconds", "Unix time at which the process started.",
+         MetricType::Gauge, double(kStartTime));
   if (const double bytes = double(process_resident_bytes()); bytes > 0)
     append(families, "process_resident_memory_bytes", "Resident memory size in bytes.",
            MetricType::Gauge, bytes);
