@@ -182,6 +182,7 @@ Violations include_violations(const SourceFile& file) {
     }
     for (const std::string_view rule : kNondeterministicHeaders) {
       if (!must_be_deterministic(file) || !matches(included, rule)) continue;
+      if (included == "openssl/sha.h") continue;  // pure functions
       if (may_use_files(file) && (rule == "fstream" || rule == "filesystem")) continue;
       violations.push_back(format_violation(file, i, "breaks determinism: " + included));
     }
@@ -212,7 +213,9 @@ std::string ban_reason(const std::string& path, const std::string& name) {
     return name + " differs between standard libraries; use core/env/random.h";
   }
   // INCRBYFLOAT needs floating point. The file explains why it is deterministic.
-  if ((name == "double" || name == "float") && path != "core/types/redis/data/number_text.cc") {
+  // Lua's numbers are doubles too. The code around the interpreter only converts them.
+  if ((name == "double" || name == "float") && path != "core/types/redis/data/number_text.cc" &&
+      !path.starts_with("core/types/redis/script/")) {
     return name +
            ": floating point is not allowed, because results depend on the compiler and its flags";
   }

@@ -16,7 +16,7 @@ TEST_CASE("grants: parsing and formatting round-trip") {
 
 TEST_CASE("grants: parse errors explain the valid syntax") {
   const std::pair<std::string, const char*> cases[] = {
-      {"", "must be read, write, buckets, monitor or admin"},
+      {"", "must be read, write, script, buckets, monitor or admin"},
       {"reed:a", "'reed' is not a permission"},
       {"none", "'none' is not a permission"},
       {"read,:a", "'' is not a permission"},
@@ -31,7 +31,7 @@ TEST_CASE("grants: parse errors explain the valid syntax") {
     const std::string message(parse_grant(test.first).status().message());
     CHECK_MESSAGE(message.find(test.second) != std::string::npos, test.first << ": " << message);
   }
-  for (const uint32_t permissions : {0u, 1u, 3u, 66u})
+  for (const uint32_t permissions : {0u, 1u, 3u, 130u})
     CHECK_FALSE(check_grant({permissions, "a"}).ok());
 }
 

@@ -18,8 +18,8 @@
 #include "core/storage/causal_token.h"
 #include "core/types/data_type.h"
 #include "core/types/redis/commands/program.h"
-#include "core/types/redis/commands/script_runner.h"
 #include "core/types/redis/data/key_editor.h"
+#include "core/types/redis/script/script_runner.h"
 
 namespace vordb::types {
 
@@ -139,6 +139,11 @@ std::optional<std::string> run_with_scripts(const Program& program, const KeyMut
     edit.next_run = Box<ScriptProgress>(*std::move(next));
   } else if (!scripts.error().empty()) {
     edit.error = rejected(ErrorCode::kBadRequest, scripts.error().substr(sizeof "ERR"), "");
+    if (scripts.error().starts_with("OOM")) {
+      edit.error->code = ErrorCode::kDiskFull;
+      edit.error->hint = "free up disk space; scripts that only read or delete still work";
+      edit.error->problem = ReplicaProblem::kFailed;
+    }
   }
   return result;
 }

@@ -19,7 +19,7 @@ namespace vordb::server {
 namespace {
 
 constexpr const char* kGrantHelp =
-    "Permissions, such as read,write:cart*, read:catalog, buckets:tmp*, monitor or admin";
+    "Permissions, such as read,write:cart*, read,script:redis-0, buckets:tmp*, monitor or admin";
 
 struct UserArguments {
   std::string name;

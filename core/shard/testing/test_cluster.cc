@@ -129,7 +129,9 @@ bool TestCluster::deliver_local(size_t node) {
   if (messages.empty()) return false;
   Envelope envelope = std::move(messages.front());
   messages.pop_front();
-  Shard& shard = shard_of(node, envelope.to);
+  // The shard in a BroadcastReply is one of the other node.
+  const bool is_reply = std::holds_alternative<BroadcastReply>(envelope.message);
+  Shard& shard = shard_of(node, is_reply ? ActorId{ActorKind::kCoordinator, 0, {}} : envelope.to);
   shard.on_message(std::move(envelope), env(node));
   return true;
 }

@@ -17,7 +17,7 @@ KeyFunction del, exists, type, expire, ttl, persist, memory_usage;
 KeyFunction size, contains, remove, list, scan, random_members;
 KeyFunction sadd, smismember, spop;
 KeyFunction hset, hsetnx, hget, hmget, hstrlen, hincrby, hincrbyfloat;
-// script_runner.cc
+// core/types/redis/script/script_runner.cc
 KeyFunction eval, evalsha;
 
 }  // namespace vordb::redis::on_key

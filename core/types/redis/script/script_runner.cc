@@ -1,4 +1,4 @@
-#include "core/types/redis/commands/script_runner.h"
+#include "core/types/redis/script/script_runner.h"
 
 #include <algorithm>
 #include <utility>
@@ -96,7 +96,7 @@ void ScriptRunner::call_command(KeyCall& script, Arguments arguments, bool is_re
   error = size_error(*command, arguments);
   if (!error.empty()) return out.error(error);
   if (inputs_.is_disk_low && command->has(Command::kAddsData))
-    return out.error("OOM free disk space is below min_free_mb; free up disk space");
+    return budget_.abort("OOM free disk space is below min_free_mb");
   if (!try_charge(*command, arguments) || !try_require_data(*command, arguments)) return;
   if (!commands_.run(*command, arguments, script.context, out))
     budget_.abort(script_limit_error("14 MiB in a reply, or 64 MiB of rewritten strings"));

@@ -22,7 +22,7 @@ class ScriptRunner {
     Selection needed;                // the selection of the program's other commands
     bool is_scan_truncated = false;  // the key is too large for the selection's scan
     bool has_all_members = false;    // the key stores no members, not even removed ones
-    bool is_disk_low = false;        // commands that add data must fail
+    bool is_disk_low = false;        // a command that adds data aborts the script
   };
 
   ScriptRunner(Inputs inputs, KeyWriter& writer, Clock& clock);
