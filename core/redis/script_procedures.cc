@@ -17,10 +17,11 @@ std::string without_effect(std::string_view source) {
 
 // ---- RENAME
 
-constexpr int kRenameAttempts = 3;
+constexpr int kRenameAttempts = 8;
 
 // Reads a key as {digest, expiration time, the command that creates it, its arguments...}. With a
-// digest as its argument, it instead deletes the key if that is unchanged.
+// digest as its argument, it instead deletes the key if that is unchanged. The digest covers
+// the key's instance, or two crossed renames of equal values would each delete their source.
 constexpr std::string_view kSourceScript = R"(
 local key = KEYS[1]
 local kind = redis.call('type', key).ok
@@ -35,7 +36,7 @@ else
   reply[3] = kind == 'set' and 'sadd' or 'hset'
   data = redis.call(kind == 'set' and 'smembers' or 'hgetall', key)
 end
-local hashes = {reply[2], kind}
+local hashes = {reply[2], kind .. redis.call('key-instance')}
 for i, item in ipairs(data) do
   reply[i + 3] = item
   hashes[i + 2] = redis.sha1hex(item)
@@ -56,8 +57,8 @@ if ARGV[2] ~= '-1' then redis.call('pexpireat', key, ARGV[2]) end
 return 'written')";
 
 constexpr std::string_view kRenameLimitError =
-    "ERR RENAME is limited to keys of 1,000 members and 8 MB, and had no effect; copy the members "
-    "in batches";
+    "ERR RENAME had no effect, because both the old and the new key may have at most 1,000 members "
+    "and 8 MB; delete the new key first, or copy the members in batches";
 
 // The outcome of one script of RENAME.
 struct RenameStep {

@@ -192,6 +192,8 @@ const char* Session::take_messages(size_t max_bytes, std::string* out) {
   if (client.subscriptions != 0 &&
       !has_permission(host.configuration(), host.user(), Permission::kRead, kPubSubResource))
     return "its user lacks the permission to read messages";
+  // For example, a node that has left its cluster receives no more messages.
+  if (client.subscriptions != 0 && !host.is_ready()) return "its node is not ready";
   const char* reason = nullptr;
   host.with_services([&](NodeServices& services) {
     services.broker.take_messages(client.id, client.is_resp3, max_bytes, out);

@@ -242,6 +242,12 @@ Task run_atomically(Job& job, Queue queue, const Plan& plan) {
     job.output = encode_error(kTooLargeError);
     co_return;
   }
+  // An aborted script has undone the whole request.
+  if (reply.kind == ClientReply::Kind::kError && reply.error.code == ErrorCode::kBadRequest &&
+      !had_effect) {
+    job.output = encode_error("EXECABORT the transaction had no effect: " + reply.error.message);
+    co_return;
+  }
   co_await run_in_order(job, queue.first(first).subspan(before.size()));
   std::string_view replies = reply.value;
   for (const QueuedCommand& each : commands) {

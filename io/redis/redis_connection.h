@@ -51,7 +51,9 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   bool prepare_read() override;
   // Pooled connections can be idle for hours, so a connection times out only if it is
   // unauthenticated, or holds memory for an unfinished command or transaction.
+  // This periodic call also makes a subscriber notice that its node no longer receives messages.
   bool check_request_timeout(uint64_t) override {
+    if (session_.client.subscriptions != 0 && !is_ready()) shared_->resume_queue.add(*this);
     return !login_.is_restricted() && !holds_memory();
   }
   size_t parser_bytes() const override { return session_.held_bytes(); }

@@ -91,6 +91,8 @@ class ClusterTest(RedisTest):
         for rest, error in [("redis.pcall('get', KEYS[2])", "only one key"), ("while true do end", "instructions"),
                             ("for i = 1, 2000 do redis.call('hget', KEYS[1], i) pcall(error) end", "WRONGTYPE")]:
             self.assertIn(error, c.call("EVAL", "redis.call('incr', KEYS[1]) " + rest, 2, "n", "other"))
+        self.assertRegex(plain(a.pipeline([["MULTI"], ["INCR", "n"], ["EVAL", "while true do end", 1, "n"], ["EXEC"]])[3]),
+                         "^EXECABORT .* instructions")
         # An error keeps the earlier writes, but an abort does not.
         self.assertEqual(a.call("GET", "n"), b"7")
 
@@ -130,8 +132,24 @@ class ClusterTest(RedisTest):
         self.assertIn(b"OK", replies)
         self.assertEqual(len(a.call("SUNION", "source", *(f"target{i}" for i in range(100)))), next(added))
         a.call("SADD", "large", *range(1001))
-        self.assertIn("limited to keys of 1,000 members", a.call("RENAME", "large", "x"))
+        self.assertIn("at most 1,000 members", a.call("RENAME", "large", "x"))
         self.assertEqual(a.call("EXISTS", "large", "x"), 1)
+
+    def test_crossed_renames_keep_one_key(self):
+        a, b, _ = self.start()
+        for _ in range(30):
+            a.call("MSET", "x", 1, "y", 1)
+            a.socket.sendall(encode("RENAME", "x", "y"))
+            b.call("RENAME", "y", "x")
+            a.read()
+            self.assertGreater(a.call("EXISTS", "x", "y"), 0)
+
+    def test_a_node_that_leaves_disconnects_its_subscribers(self):
+        _, subscriber = self.start(2)
+        subscriber.call("SUBSCRIBE", "c")
+        self.nodes[1].cli("cluster", "leave", "--yes")
+        subscriber.socket.settimeout(30)
+        self.assertRaises(ConnectionResetError, subscriber.read)
 
     def test_messages_reach_all_nodes_in_order(self):
         self.nodes = [self.make_node(name) for name in "abc"]

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "core/cluster/config/configuration.h"
 #include "core/types/redis/commands/program.h"
 #include "core/types/redis/testing/redis_test_support.h"
 #include "proto/peer.pb.h"

@@ -78,6 +78,11 @@ void ScriptRunner::evaluate(KeyCall& call) {
 
 void ScriptRunner::call_command(KeyCall& script, Arguments arguments, bool is_read_only,
                                 ReplyWriter& out) {
+  // For RENAME: a value that changes whenever the key is replaced or created again.
+  if (arguments[0] == "key-instance" && !keys_of(script.command, script.args).empty()) {
+    const KeyView key(script.writer->state(), script.context.now_ms);
+    return out.bulk(std::to_string(key.instance().word));
+  }
   std::string error;
   const Command* const command = resolve_command(arguments, &error);
   if (command && try_call_without_key(*command, arguments, script.context.now_ms, out)) return;
@@ -98,8 +103,10 @@ void ScriptRunner::call_command(KeyCall& script, Arguments arguments, bool is_re
   if (inputs_.is_disk_low && command->has(Command::kAddsData))
     return budget_.abort("OOM free disk space is below min_free_mb");
   if (!try_charge(*command, arguments) || !try_require_data(*command, arguments)) return;
-  if (!commands_.run(*command, arguments, script.context, out))
-    budget_.abort(script_limit_error("14 MiB in a reply, or 64 MiB of rewritten strings"));
+  if (!commands_.run(*command, arguments, script.context, out)) {
+    budget_.abort(script_limit_error(
+        out.bytes() > kMaxKeyReplyBytes ? "14 MiB in a reply" : "64 MiB of rewritten strings"));
+  }
 }
 
 // The limits are those of a transaction on one key.
