@@ -70,7 +70,8 @@ class JsonEncoder {
 
   // Returns the highest key if all keys are positive integers, and otherwise 0.
   int array_length() {
-    double highest = 0, count = 0;
+    double highest = 0;
+    int count = 0;
     for (lua_pushnil(lua_); lua_next(lua_, -2); lua_pop(lua_, 1), ++count) {
       charge(lua_, 2);
       const double key = lua_type(lua_, -2) == LUA_TNUMBER ? lua_tonumber(lua_, -2) : 0;
