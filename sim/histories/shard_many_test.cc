@@ -18,7 +18,7 @@ using vordb::sim::ClusterHarness;
 namespace {
 
 constexpr size_t kSmallClusterNodes = 10;
-constexpr uint64_t kHeartbeatBytes = 85;  // per peer and second
+constexpr uint64_t kHeartbeatBytes = 89;  // per peer and second
 
 size_t large_cluster_nodes() {
   return vordb::sim::number_from_environment("VORDB_NODES", 30, kSmallClusterNodes + 1);
