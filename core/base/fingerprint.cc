@@ -3,6 +3,8 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "core/base/split_mix.h"
+
 namespace vordb {
 
 void Fingerprint::add(std::string_view bytes) {
@@ -12,10 +14,8 @@ void Fingerprint::add(std::string_view bytes) {
 }
 
 void Fingerprint::add_word(uint64_t word) {
-  uint64_t z = low_ + 0x9e3779b97f4a7c15u + word;
-  z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
-  z = (z ^ (z >> 27)) * 0x94d049bb133111ebu;
-  low_ = z ^ (z >> 31);
+  uint64_t state = low_ + word;
+  low_ = split_mix(state);
   high_ = (high_ << 7 | high_ >> 57) * 0xff51afd7ed558ccdu + low_;
 }
 

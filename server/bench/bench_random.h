@@ -4,6 +4,8 @@
 #include <cmath>
 #include <cstdint>
 
+#include "core/base/split_mix.h"
+
 namespace vordb::server {
 
 // SplitMix64 (Steele, Lea, Flood 2014).
@@ -11,12 +13,7 @@ class BenchRandom {
  public:
   explicit BenchRandom(uint64_t seed) : state_(seed) {}
 
-  uint64_t next() {
-    uint64_t z = state_ += 0x9e3779b97f4a7c15;
-    z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
-    z = (z ^ (z >> 27)) * 0x94d049bb133111eb;
-    return z ^ (z >> 31);
-  }
+  uint64_t next() { return split_mix(state_); }
 
   // Returns a key below `keys` with YCSB's scrambled Zipfian distribution: a rank among 10^10 items
   // (Gray et al. 1994, "Quickly generating billion-record synthetic databases") is hashed to a key.

@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "core/base/assert.h"
+#include "core/base/split_mix.h"
 
 namespace vordb::sim {
 
@@ -35,15 +36,6 @@ bool is_matched_by_time(StreamKind kind) {
     default:
       return false;
   }
-}
-
-// splitmix64, to spread a seed over the state (Vigna, "Further scramblings of Marsaglia's xorshift
-// generators").
-uint64_t splitmix(uint64_t& state) {
-  uint64_t z = (state += 0x9e3779b97f4a7c15u);
-  z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
-  z = (z ^ (z >> 27)) * 0x94d049bb133111ebu;
-  return z ^ (z >> 31);
 }
 
 uint64_t rotate_left(uint64_t word, int by) { return (word << by) | (word >> (64 - by)); }
@@ -111,7 +103,7 @@ bool is_fault_decision(Decision decision) {
 }  // namespace
 
 Generator::Generator(uint64_t seed) {
-  for (uint64_t& word : state_) word = splitmix(seed);
+  for (uint64_t& word : state_) word = split_mix(seed);
 }
 
 // xoshiro256** (Blackman and Vigna, "Scrambled linear pseudorandom number generators", 2021).
