@@ -67,19 +67,19 @@ void ScriptRunner::evaluate(KeyCall& call) {
   const Arguments rest = call.args.subspan(3);
   if (uint64_t(*count) > rest.size())
     return call.out.error("ERR Number of keys can't be greater than number of args");
+  const Arguments keys = rest.first(size_t(*count));
   commands_.restart();
   const auto handle = [&](Arguments arguments, bool is_read_only, ReplyWriter& out) {
-    call_command(call, arguments, is_read_only || !call.command.has(Command::kWrites), out);
+    call_command(call, keys, arguments, is_read_only || !call.command.has(Command::kWrites), out);
   };
-  run_script({call.args[1], rest.first(size_t(*count)), rest.subspan(size_t(*count)),
-              call.random_below(UINT64_MAX)},
-             handle, budget_, call.out);
+  run_script({call.args[1], keys, rest.subspan(keys.size()), call.random_below(UINT64_MAX)}, handle,
+             budget_, call.out);
 }
 
-void ScriptRunner::call_command(KeyCall& script, Arguments arguments, bool is_read_only,
-                                ReplyWriter& out) {
+void ScriptRunner::call_command(KeyCall& script, Arguments keys, Arguments arguments,
+                                bool is_read_only, ReplyWriter& out) {
   // For RENAME: a value that changes whenever the key is replaced or created again.
-  if (arguments[0] == "key-instance" && !keys_of(script.command, script.args).empty()) {
+  if (arguments[0] == "key-instance" && !keys.empty()) {
     const KeyView key(script.writer->state(), script.context.now_ms);
     return out.bulk(std::to_string(key.instance().word));
   }
@@ -89,9 +89,8 @@ void ScriptRunner::call_command(KeyCall& script, Arguments arguments, bool is_re
   if (const std::string_view invalid = call_error(command, arguments, is_read_only);
       !invalid.empty())
     return out.error(invalid);
-  const std::vector<std::string_view> declared = keys_of(script.command, script.args);
-  if (declared.empty() || !has_one_key(*command, arguments) ||
-      first_key(*command, arguments) != declared[0]) {
+  if (keys.empty() || !has_one_key(*command, arguments) ||
+      first_key(*command, arguments) != keys[0]) {
     return budget_.abort(
         concat({"ERR a script may access only one key, KEYS[1], but its ", to_upper(command->name),
                 " accesses something else; the script had no effect; use one "

@@ -39,7 +39,8 @@ class ScriptRunner {
   ScriptCost cost() const { return budget_.cost(); }
 
  private:
-  void call_command(KeyCall& script, Arguments arguments, bool is_read_only, ReplyWriter& out);
+  void call_command(KeyCall& script, Arguments keys, Arguments arguments, bool is_read_only,
+                    ReplyWriter& out);
   bool try_charge(const Command& command, Arguments arguments);
   bool try_require_data(const Command& command, Arguments arguments);
   bool is_scan_loaded() const;
