@@ -102,8 +102,8 @@ const char* tcp_code(ErrorCode code);
 // Returns the error's name in HTTP, such as "bad_request".
 const char* http_error_code(ErrorCode code);
 
-// What a replica's rejection tells the coordinator about that replica. Clients never see it. These
-// values are sent between nodes.
+// The replica's condition that caused a rejection. Only coordinators use it. These values are sent
+// between nodes.
 enum class ReplicaProblem : uint8_t {
   kNone,
   kStale,   // it lacks writes that another replica may have

@@ -150,7 +150,7 @@ class Vnode {
   bool is_fetching_snapshot() const { return features_.snapshot.is_fetching(); }
   bool is_catching_up() const { return features_.replication.is_catching_up(); }
   // Whether the vnode cannot know yet which writes it has missed. Any single peer may be the only
-  // one that has a write, so it must hear from all that are not `suspected`.
+  // one that has a write, so it needs an announcement from each that is not `suspected`.
   bool awaits_peers(std::span<const NodeNumber> suspected) const;
   // An upper bound on the number of replication log records. It is too high after a restart.
   uint64_t dot_log_records() const;

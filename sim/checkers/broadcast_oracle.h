@@ -32,7 +32,7 @@ class BroadcastOracle {
   // Records that the message was acknowledged while `receiver` was a running member.
   void expect(uint64_t number, const Process& receiver) { missing_.emplace(receiver, number); }
   void record_delivery(uint64_t number, const Process& receiver, Findings& findings);
-  // Records that `receiver` was told that messages up to `time_us` may be lost.
+  // Records a loss report at `receiver`, which covers the messages up to `time_us`.
   void record_loss(const Process& receiver, uint64_t time_us);
   // Call once the cluster has converged.
   void check_at_end(absl::FunctionRef<bool(const Process&)> is_running_member, Findings& findings);

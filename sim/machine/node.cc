@@ -277,7 +277,7 @@ void SimNode::deliver_remote(const std::string& address, PeerBytes message) {
   host_->send_to_peer(number_, address, std::move(message));
 }
 
-// Queries need the Redis sessions' shared state, which is not simulated.
+// The simulated clients send no queries, so there is no result to return.
 void SimNode::deliver_broadcast(const Broadcast& message) { host_->on_broadcast(number_, message); }
 
 void SimNode::deliver_operator_reply(ClusterChangeReply&& reply) {
