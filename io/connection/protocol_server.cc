@@ -79,6 +79,7 @@ bool ProtocolServer::deliver(ClientId client, ClientReply&& reply) {
 
 void ProtocolServer::stop() {
   is_stopping_ = true;
+  shared_->closer.begin_shutdown();
   shared_->table.for_each([](ServerConnection& connection) { connection.finish(); });
 }
 

@@ -34,6 +34,8 @@ class ProtocolServer {
   void finish_revoked_connections();
 
   size_t connection_count() const { return shared_->table.count(); }
+  // Whether all connections are closed, including those in a lingering close.
+  bool is_drained() const { return connection_count() == 0 && shared_->closer.is_idle(); }
   // Whether any request has yet to get its response. Visits every connection.
   bool has_in_flight() const;
 

@@ -90,9 +90,10 @@ void ServerConnection::make_progress() {
   update_pool_entry();
   // A request that is incomplete at the end of the input gets no response.
   const bool ended = close_when_done_ || no_more_input_;
-  if (!ended || is_closed_ || has_in_flight() || is_writing_ || !out_.empty() || is_reading_)
-    return;
-  if (!no_more_input_) shared_->closer.close(socket_.release());
+  if (!ended || is_closed_ || has_in_flight() || is_writing_ || !out_.empty()) return;
+  // Shutting down the receiving side instead would make further input reset the connection.
+  if (is_reading_) return socket_.cancel();
+  if (!has_client_closed_ && !is_disconnected_) shared_->closer.close(socket_.release());
   close();
 }
 
@@ -120,10 +121,11 @@ void ServerConnection::read() {
 
 void ServerConnection::on_read(error_code error, size_t bytes) {
   if (is_closed_ || shared_->is_stopped) return release_if_unused();
+  if (error == boost::asio::error::operation_aborted) return make_progress();
   is_disconnected_ |= error && error != boost::asio::error::eof;
   if (is_disconnected_ && login_.is_restricted()) return close();
   if (error) {
-    no_more_input_ = true;
+    no_more_input_ = has_client_closed_ = true;
   } else {
     in_.commit(bytes);
     last_active_us_ = steady_us();
@@ -219,6 +221,9 @@ void ServerConnection::close() {
 
 void ServerConnection::check_timeouts(uint64_t now_us) {
   update_pool_entry();  // a partial TLS record does not complete a read
+  if (is_closed_) return;
+  // A cancellation has no effect between two steps of a TLS read.
+  if (is_reading_ && (close_when_done_ || no_more_input_)) make_progress();
   if (is_closed_) return;
   // A connection that only waits for its requests would not notice that the client is gone.
   if (!is_reading_ && !is_writing_ && has_in_flight() && has_socket_error(socket_))

@@ -136,10 +136,6 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   // Call this last in complete(): it schedules the write, and may destroy a closed connection.
   void after_complete();
   void flush();
-  // Completes a pending read as if the client had shut down its sending side.
-  void cancel_read() {
-    if (is_reading_) socket_.shutdown_receive();
-  }
   // Charges the connection's memory, including in_flight_bytes_, to the budget of the server.
   void set_held_bytes(uint64_t bytes) {
     if (login_.is_restricted()) bytes = 0;
@@ -192,6 +188,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   uint64_t holding_since_us_ = 0;  // 0: the connection holds at most kMinEvictionBytes
   std::string write_buffer_;       // responses being written
   bool is_admitted_ = false;
+  bool has_client_closed_ = false;
   bool is_reading_ = false;
   bool is_writing_ = false;
   bool is_handling_input_ = false;  // inside handle_input(); responses are written when it returns

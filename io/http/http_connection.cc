@@ -315,7 +315,6 @@ void HttpConnection::reject_and_close(const HttpResponse& response) {
 void HttpConnection::finish() {
   close_when_done_ = true;
   if (!ring_.empty()) ring_.at(ring_.newest_number()).keep_alive = false;
-  cancel_read();
   make_progress();
 }
 
@@ -331,9 +330,6 @@ bool HttpConnection::check_request_timeout(uint64_t now_us) {
   if (has_expired(start_us_, shared_->limits.request_timeout_ms, now_us)) {
     reject_and_close(http_error(408, "timeout", "the request took too long to arrive"));
     flush();
-    // Ends the pending read. The connection closes once the response has been written.
-    no_more_input_ = true;
-    socket_.shutdown_receive();
   }
   return true;
 }

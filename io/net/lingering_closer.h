@@ -27,10 +27,19 @@ class LingeringCloser {
 
   // All output must have been written, and no operation may be in flight.
   void close(boost::asio::ip::tcp::socket socket);
+  // From now on every socket lingers, because none is accepted in its place. The timeout becomes
+  // short, since the process must not exit before is_idle().
+  void begin_shutdown() {
+    max_lingering_ = SIZE_MAX;
+    timeout_ms_ = kShutdownTimeoutMs;
+  }
+  bool is_idle() const { return *lingering_count_ == 0; }
   // Writes as much of `response` as the socket accepts without blocking, then closes it.
   void write_and_close(std::string_view response, boost::asio::ip::tcp::socket socket);
 
  private:
+  static constexpr uint64_t kShutdownTimeoutMs = 200;
+
   size_t max_lingering_;
   uint64_t timeout_ms_;
   // Shared with the lingering sockets, which can outlive this object.

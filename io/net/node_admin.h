@@ -19,6 +19,7 @@
 
 #include "core/api/client_api.h"
 #include "core/api/messages.h"
+#include "core/shard/site_lag.h"
 #include "io/health/cluster_health.h"
 
 namespace vordb::io {
@@ -29,9 +30,10 @@ using AdminCallback = std::function<void(T)>;
 // The state of this node, for /status and /readyz.
 struct NodeStatus {
   // One of "starting", "founding" (bootstrapping a new cluster), "joining", "running", "leaving",
-  // "left", "quarantined" (its timestamps are too far ahead of its peers), "disk_stalled", "copy"
-  // (its data directory is a stale clone, such as a restored backup) or "displaced" (the cluster
-  // that contacts it does not include its data directory).
+  // "left", "site_incomplete" (its site is joining or leaving, and lacks replicas), "quarantined"
+  // (its timestamps are too far ahead of its peers), "disk_stalled", "copy" (its data directory is
+  // a stale clone, such as a restored backup) or "displaced" (the cluster that contacts it does not
+  // include its data directory).
   std::string state = "running";
   bool is_serving = true;    // data requests are served; reported by /readyz
   std::string reason;        // why requests are not served
@@ -43,11 +45,14 @@ struct NodeStatus {
   // The security mechanisms that are not enabled, such as "tls". Empty if the node listens on a
   // loopback address.
   std::vector<std::string> missing_protections;
+  std::string site = kDefaultSite;
+  std::vector<SiteLag> other_sites;
 };
 
 struct MemberInfo {
   std::string node_id;
   std::string address;  // host:port of its cluster port
+  std::string site = kDefaultSite;
   std::string zone;
   std::string status;  // "joining", "up", "leaving", "down"
   uint32_t node = 0;   // assigned when the member joins; never reused
@@ -104,6 +109,9 @@ struct PlanRequest {
   ClusterChange::Kind change = ClusterChange::Kind::kJoin;  // not kDown or kUser
   std::string node_id;
   std::string zone;  // for kJoin
+  // The site of a joining node. Otherwise, as in ClusterChange, it replaces `node_id`.
+  std::string site = {};
+  std::vector<std::string> survivors = {};  // for kForce
 };
 
 // The predicted effect of a PlanRequest.

@@ -30,9 +30,9 @@ void Socket::shutdown_send() {
   socket_.shutdown(tcp::socket::shutdown_send, ignored);
 }
 
-void Socket::shutdown_receive() {
-  Error ignored;
-  socket_.shutdown(tcp::socket::shutdown_receive, ignored);
+void Socket::cancel() {
+  boost::system::error_code ignored;
+  socket_.cancel(ignored);
 }
 
 void Socket::close() {

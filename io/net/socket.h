@@ -84,8 +84,8 @@ class Socket {
 
   // Shuts down the sending side. All writes must have completed.
   void shutdown_send();
-  // Shuts down the receiving side, so that a pending read completes as if the peer had closed.
-  void shutdown_receive();
+  // Completes the operations in flight with operation_aborted.
+  void cancel();
   void close();
   // Shuts down the sending side and releases the TCP socket for closing. No operation may be in
   // flight.

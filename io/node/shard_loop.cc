@@ -235,9 +235,8 @@ bool ShardLoop::is_executing_requests() {
 }
 
 bool ShardLoop::is_drained() const {
-  return shard_.is_idle() && std::all_of(servers_.begin(), servers_.end(), [](const auto& each) {
-           return each->connection_count() == 0;
-         });
+  return shard_.is_idle() && std::all_of(servers_.begin(), servers_.end(),
+                                         [](const auto& each) { return each->is_drained(); });
 }
 
 }  // namespace vordb::io

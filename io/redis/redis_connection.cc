@@ -193,15 +193,13 @@ void RedisConnection::update_held_bytes() {
 // ---- shutdown ----
 
 void RedisConnection::finish() {
-  // Only a connection that is already closing after an error lingers.
-  if (!close_when_done_) no_more_input_ = true;
+  no_more_input_ = true;
   // The commands that have been read still run, unless the login was revoked.
   if (login_.user() == kNoUser) {
     close_when_done_ = true;
   } else {
     session_.drain();
   }
-  cancel_read();
   shared_->resume_queue.add(*this);
 }
 

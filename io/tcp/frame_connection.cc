@@ -201,9 +201,7 @@ bool FrameConnection::complete(uint32_t number, ClientReply&& reply) {
 // ---- shutdown ----
 
 void FrameConnection::finish() {
-  // Only a connection that is already closing after an error lingers.
-  if (!close_when_done_) close_when_done_ = no_more_input_ = true;
-  cancel_read();
+  close_when_done_ = true;
   shared_->resume_queue.add(*this);
 }
 

@@ -44,6 +44,18 @@ class ClusterTest(RedisTest):
                 self.assertEqual(next(clients).call(*command), expected, command)
         self.assertEqual(self.fallbacks(self.nodes), 0)
 
+    def test_a_shutdown_delivers_the_reply_of_each_executed_command_despite_further_input(self):
+        (client,) = self.start(1)
+        client.call("SET", "n", 0)
+        client.socket.sendall(encode("INCR", "n"))
+        self.assertEqual(client.read(), (":", 1))
+        self.nodes[0].process.terminate()
+        self.assertEqual(client.input.read(), b"")
+        # A reset would make a proxy discard the replies that it has not forwarded yet.
+        for _ in range(3):
+            client.socket.sendall(encode("INCR", "n"))
+            time.sleep(0.005)
+
     def test_a_lock_and_a_counter_are_exact_during_a_rolling_restart(self):
         self.start()[0].call("SET", "guarded", 0)
         pool = failover_pool([node.redis_port for node in self.nodes])
