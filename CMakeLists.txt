@@ -51,7 +51,7 @@ vordb_library(vordb_io io EXCLUDE "/testing/" PRECOMPILE ${VORDB_IO_HEADERS}
   UNOPTIMIZED access/secret_file health/ http/.*_admin metrics/metrics_ net/certificate
               node/cluster_plan node/security_file_loader rocks/data_dir rocks/rocks_options
   PUBLIC vordb_core rocksdb::rocksdb Boost::headers OpenSSL::SSL OpenSSL::Crypto spdlog::spdlog
-         fmt::fmt prometheus-cpp::core nlohmann_json::nlohmann_json Threads::Threads)
+         fmt::fmt prometheus-cpp::core nlohmann_json::nlohmann_json zstd::zstd Threads::Threads)
 vordb_embed(vordb_io vordb::io::static_files io/console/console.* docs/reference/openapi.yaml)
 vordb_library(vordb_server_common server/common UNOPTIMIZED .*
   PUBLIC vordb_core vordb_version CLI11::CLI11)

@@ -88,6 +88,7 @@ NodeOptions node_options(const Settings& settings) {
   node.features = supported_features();
   node.node_id = settings.node_id;
   node.address = format_address(settings.advertise, uint16_t(settings.cluster_port));
+  node.site = settings.site;
   node.zone = settings.zone;
   node.seed_nodes = settings.seed_nodes;
   node.initial_members = settings.initial_members;

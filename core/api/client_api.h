@@ -144,7 +144,7 @@ struct ClientReply {
   // The request's operation. For a generic get, the read operation of the bucket's type.
   Operation operation = Operation::kPing;
   uint16_t progress = 0;      // list_keys: the fraction of partitions listed so far, in 1/1000
-  uint32_t member_count = 0;  // list_buckets: the number of nodes in the cluster
+  uint32_t member_count = 0;  // list_buckets: the number of nodes in this node's site
   uint64_t timestamp_ms = 0;
   uint64_t expires_at_ms = 0;  // Unix time; 0: the key does not expire
   BucketId bucket_id = 0;      // list_keys

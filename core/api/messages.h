@@ -316,17 +316,24 @@ struct ClusterChange {
     kDown,  // mark a member as down
     kRemove,
     kReplace,
-    kForceSingleNode,  // continue as a single-node cluster after a majority is lost
-    kUser,             // create, modify or delete a user
-    kStop,             // hand over this node's home replicas, because its process is about to exit
+    kForce,  // continue with the surviving members after a majority is lost
+    kUser,   // create, modify or delete a user
+    kStop,   // hand over this node's home replicas, because its process is about to exit
   };
   Kind kind = Kind::kJoin;
   uint64_t request = 0;      // request ID, echoed in the reply
   std::string node;          // a node ID; for kJoin, the seed's host:port or name@host[:port]
   bool accept_loss = false;  // proceed even if acknowledged writes may be lost
   UserChange user = {};      // for kUser, which does not use `node`
-  VORDB_FIELDS(ClusterChange, kind, request, node, accept_loss, user)
+  // Instead of `node`: the site whose members leave, are removed, or survive a kForce.
+  std::string site = {};
+  // For kForce: the survivors. Without these and `site`, only the node itself survives.
+  std::vector<std::string> survivors = {};
+  VORDB_FIELDS(ClusterChange, kind, request, node, accept_loss, user, site, survivors)
 };
+// The hint of the error that describes the loss when a valid kForce lacks `accept_loss`.
+inline constexpr char kForceConfirmationHint[] = "set accept_loss to proceed";
+
 struct ClusterChangeReply {
   uint64_t request = 0;
   std::optional<ClientError> error;
@@ -409,6 +416,7 @@ struct ShardReport {
   std::vector<CaughtUpVnode> caught_up_vnodes;
   // Partitions that this node has handed off: it is listed as a former owner and has no data left.
   std::vector<uint16_t> drained_partitions;
+  std::vector<PlacementId> complete_placements = {};  // the vnodes that have a full copy (D16)
   bool has_data = false;        // some vnode stores data that has not been deleted
   bool has_corruption = false;  // a vnode or the disk has detected corruption
 
@@ -422,8 +430,8 @@ struct ShardReport {
 
   bool operator==(const ShardReport&) const = default;
   VORDB_FIELDS(ShardReport, shard, shards, epoch, is_paused, caught_up_vnodes, drained_partitions,
-               has_data, has_corruption, is_stopping, awaits_handover, is_catching_up, home_moves,
-               written_databases)
+               complete_placements, has_data, has_corruption, is_stopping, awaits_handover,
+               is_catching_up, home_moves, written_databases)
 };
 
 using Message =

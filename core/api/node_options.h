@@ -8,6 +8,7 @@
 
 #include "core/api/features.h"
 #include "core/base/fields.h"
+#include "core/base/ids.h"
 
 namespace vordb {
 
@@ -15,6 +16,7 @@ namespace vordb {
 struct NodeOptions {
   std::string node_id = "node1";
   std::string address;  // host:port at which peers reach the node
+  std::string site = kDefaultSite;
   std::string zone;
   Features features;                    // supported by the binary, sorted
   std::vector<std::string> seed_nodes;  // first start only: the node joins through one of these
@@ -42,9 +44,12 @@ struct NodeOptions {
   uint64_t cache_bytes = 256ull << 20;     // key cache size per shard
   uint64_t max_reply_bytes = 16ull << 20;  // larger replies are rejected with a hint to paginate
   bool durability_buffered = false;        // acknowledge writes before they are synced
+  // How far one node's timestamps may be ahead of another's (C35). Two clocks that are each within
+  // the allowed drift differ by twice as much, and a stored bound leads by up to a second (D2).
+  static uint64_t hlc_tolerance_ms(uint64_t drift_ms) { return 2 * drift_ms + 1000; }
   // The interval between two heartbeats to each other member.
   uint64_t heartbeat_us() const { return ring_gossip_interval_ms * 1000 / 5; }
-  VORDB_FIELDS(NodeOptions, node_id, address, zone, features, seed_nodes, initial_members,
+  VORDB_FIELDS(NodeOptions, node_id, address, site, zone, features, seed_nodes, initial_members,
                ring_size, column_families, shards, replication_n, default_write_quorum,
                default_read_quorum, default_ttl_seconds, write_quorum_timeout_ms,
                read_quorum_timeout_ms, max_requests_in_flight, max_bytes_in_flight,

@@ -3,6 +3,8 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -10,6 +12,22 @@
 #include "core/base/ids.h"
 
 namespace vordb {
+
+// The network round-trip time to a member, without queueing delays.
+struct RoundTrip {
+  NodeNumber node = 0;
+  uint64_t time_us = 0;
+  bool operator==(const RoundTrip&) const = default;
+  VORDB_FIELDS(RoundTrip, node, time_us)
+};
+
+// Returns 0 for a node that is not listed.
+inline uint64_t round_trip_us(std::span<const RoundTrip> round_trips, NodeNumber node) {
+  for (const RoundTrip& known : round_trips) {
+    if (known.node == node) return known.time_us;
+  }
+  return 0;
+}
 
 // Membership -> every shard. All lists are sorted.
 struct PeerHealth {
@@ -28,6 +46,11 @@ struct PeerHealth {
   std::vector<NodeNumber> slow_nodes;
   // Pairs of unsuspected members in which at least one cannot reach the other.
   std::vector<Link> broken_links;
+  // The members of this node's site that are in another zone.
+  std::vector<NodeNumber> other_zone_nodes;
+  // The members whose round trip is much longer than that of a local network.
+  std::vector<RoundTrip> round_trips;
+  uint64_t site_round_trip_us = 0;  // the longest of these within this node's site
 
   bool is_suspected(NodeNumber node) const {
     return std::binary_search(suspected_nodes.begin(), suspected_nodes.end(), node);
@@ -44,7 +67,8 @@ struct PeerHealth {
   }
 
   bool operator==(const PeerHealth&) const = default;
-  VORDB_FIELDS(PeerHealth, suspected_nodes, blocked_nodes, offline_nodes, slow_nodes, broken_links)
+  VORDB_FIELDS(PeerHealth, suspected_nodes, blocked_nodes, offline_nodes, slow_nodes, broken_links,
+               other_zone_nodes, round_trips, site_round_trip_us)
 };
 
 }  // namespace vordb

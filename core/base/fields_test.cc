@@ -181,7 +181,7 @@ TEST_CASE("fields: an actor's fingerprint covers its state but not its operation
   State third = one;
   vordb::vnode::PeerView view;
   view.replica = {2, 16, 1};
-  third.peers.update(view);
+  third.peers.update(view, {}, 0);
   CHECK(digest_of_fields(one) != digest_of_fields(third));
   State fourth = one;
   fourth.status.fence.raise({2, 16, 9});

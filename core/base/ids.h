@@ -17,6 +17,12 @@ inline bool contains(std::span<const NodeNumber> nodes, NodeNumber node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
+// The index of a site in Configuration::sites. A site is a group of members with its own replicas
+// and quorums.
+using SiteId = uint8_t;
+inline constexpr SiteId kMaxSites = 16;
+inline constexpr char kDefaultSite[] = "default";  // the site of nodes that do not name one
+
 // The epoch (sequence number) of the configuration entry that created a bucket.
 using BucketId = uint64_t;
 

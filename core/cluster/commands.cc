@@ -68,6 +68,25 @@ std::optional<ClientError> check_leave(const Configuration& current, const Membe
       remedy + ", or set accept_loss (--accept-loss) to proceed");
 }
 
+// A member that responds would lose its writes, and would be stopped (F1).
+std::optional<ClientError> check_force(const Configuration& current,
+                                       const std::vector<NodeNumber>& survivors,
+                                       std::vector<NodeNumber> live) {
+  const bool has_majority = has_acceptor_majority(current, live);
+  const std::string live_names = member_names(current, live, true);
+  std::erase_if(live, [&](NodeNumber node) { return contains(survivors, node); });
+  if (live.empty()) return std::nullopt;
+  if (has_majority) {
+    return unsafe_change(
+        "the cluster has not lost its majority; these members respond: " + live_names,
+        "use `vordb-cli cluster remove` for a lost member, or `vordb-cli cluster "
+        "leave` on a running one");
+  }
+  return unsafe_change(
+      "these members respond, but are not named as survivors: " + member_names(current, live, true),
+      "add them with --keep, so that their data is kept, or stop them");
+}
+
 // `live`: the members that are not known to be down, including `self`.
 std::optional<ClientError> check_change(const Configuration& current, NodeNumber self,
                                         const ClusterChange& change, const Member& member,
@@ -75,14 +94,6 @@ std::optional<ClientError> check_change(const Configuration& current, NodeNumber
   using Kind = ClusterChange::Kind;
   VORDB_ASSERT(contains(live, self), "a node does not count itself as live");
   const bool has_majority = has_acceptor_majority(current, live);
-  if (change.kind == Kind::kForceSingleNode) {
-    if (!has_majority || live.size() == 1) return std::nullopt;
-    return unsafe_change(
-        "the cluster has not lost its majority; these members respond: " +
-            member_names(current, live, true),
-        "use `vordb-cli cluster remove` for a lost member, or `vordb-cli cluster leave` on a "
-        "running one");
-  }
   // A leaving member whose handoff is stuck can only be removed.
   const bool abandons_handoff = member.status == MemberStatus::kLeaving && change.accept_loss;
   if (change.kind != Kind::kLeave && contains(live, member.node) && !abandons_handoff) {
@@ -114,20 +125,50 @@ std::optional<ClientError> check_membership(const Context& ctx) {
                      "the node is joining another cluster", ""};
 }
 
+// Returns the members to which a command applies, or InvalidArgument if it names an unknown one.
+absl::StatusOr<std::vector<NodeNumber>> subjects_of(const ClusterChange& change,
+                                                    const Context& ctx) {
+  const Configuration& current = ctx.config();
+  if (!change.site.empty()) {
+    std::vector<NodeNumber> nodes = current.site_members(current.site_named(change.site));
+    if (nodes.empty()) return absl::InvalidArgumentError("no such site: " + change.site);
+    return nodes;
+  }
+  const bool defaults_to_self =
+      change.kind == ClusterChange::Kind::kForce || change.kind == ClusterChange::Kind::kLeave;
+  if (change.survivors.empty() && change.node.empty() && defaults_to_self)
+    return std::vector{ctx.self()};
+  std::vector<NodeNumber> nodes;
+  for (const std::string& name :
+       change.survivors.empty() ? std::vector{change.node} : change.survivors) {
+    const Member* member = member_by_id(current, name);
+    if (!member) return absl::InvalidArgumentError("no such member: " + name);
+    nodes.push_back(member->node);
+  }
+  return nodes;
+}
+
 // Returns the error for a command on a member that this node cannot execute in its current state.
 std::optional<ClientError> check_request(const ClusterChange& change, const Context& ctx) {
-  const bool is_force = change.kind == ClusterChange::Kind::kForceSingleNode;
-  if (is_force && !change.node.empty() && ctx.node.member()->node_id != change.node) {
-    return ClientError{ErrorCode::kBadRequest, Outcome::kRejected,
-                       "force applies only to the node that receives the request",
-                       "send the request to the named node"};
-  }
+  const bool is_force = change.kind == ClusterChange::Kind::kForce;
   if (auto error = check_membership(ctx)) return error;
-  const bool is_self =
-      change.node.empty() && (is_force || change.kind == ClusterChange::Kind::kLeave);
-  if (!is_self && !member_by_id(ctx.config(), change.node)) {
-    return ClientError{ErrorCode::kBadRequest, Outcome::kRejected, "no such member: " + change.node,
+  const absl::StatusOr<std::vector<NodeNumber>> subjects = subjects_of(change, ctx);
+  if (!subjects.ok()) {
+    return ClientError{ErrorCode::kBadRequest, Outcome::kRejected,
+                       std::string(subjects.status().message()),
                        "`vordb-cli cluster members` lists the members"};
+  }
+  if (is_force && !contains(*subjects, ctx.self())) {
+    return ClientError{ErrorCode::kBadRequest, Outcome::kRejected,
+                       "the node that receives a force must be one of the survivors",
+                       "send the request to a survivor"};
+  }
+  if (change.kind == ClusterChange::Kind::kLeave && !change.site.empty() &&
+      contains(*subjects, ctx.self())) {
+    return ClientError{
+        ErrorCode::kBadRequest, Outcome::kRejected,
+        "this node is in site " + change.site + ", so it could not report the result",
+        "send the request to a member of another site"};
   }
   // Members ignore such a node, so it cannot tell which of them are running.
   if (has_no_vnodes(ctx.service())) {
@@ -136,24 +177,33 @@ std::optional<ClientError> check_request(const ClusterChange& change, const Cont
                        is_force ? "to use this copy, start it where it cannot reach any member"
                                 : "send the request to a member"};
   }
-  if (is_force && !change.accept_loss) {
-    return ClientError{ErrorCode::kConflict, Outcome::kRejected,
-                       "data that only other members hold would be lost",
-                       "set accept_loss to proceed"};
-  }
   return std::nullopt;
 }
 
-// The member to which a command applies. The command must have passed check_request().
-const Member& subject_of(const ClusterChange& change, const Context& ctx) {
-  return change.node.empty() ? *ctx.node.member() : *member_by_id(ctx.config(), change.node);
+// Whether a valid leave, remove, replace or force depends on the members that are running.
+bool needs_guard(const ClusterChange& change, const std::vector<NodeNumber>& subjects,
+                 const Context& ctx) {
+  const bool is_repeated_leave =
+      change.kind == ClusterChange::Kind::kLeave &&
+      std::all_of(subjects.begin(), subjects.end(), [&](NodeNumber node) {
+        return ctx.config().member(node)->status == MemberStatus::kLeaving;
+      });
+  return !is_repeated_leave && ctx.env.knobs.membership.start_wait_intervals != 0;
 }
 
-// Whether a valid leave, remove, replace or force depends on the members that are running.
-bool needs_guard(const ClusterChange& change, const Context& ctx) {
-  const bool is_repeated_leave = change.kind == ClusterChange::Kind::kLeave &&
-                                 subject_of(change, ctx).status == MemberStatus::kLeaving;
-  return !is_repeated_leave && ctx.env.knobs.membership.start_wait_intervals != 0;
+std::optional<ClientError> check_subjects(const ClusterChange& change,
+                                          const std::vector<NodeNumber>& subjects,
+                                          const std::vector<NodeNumber>& live, const Context& ctx) {
+  if (change.kind == ClusterChange::Kind::kForce) return check_force(ctx.config(), subjects, live);
+  // Each member is checked as if those before it were gone, so that a site cannot take the
+  // majority.
+  Configuration current = ctx.config();
+  for (const NodeNumber node : subjects) {
+    if (auto error = check_change(current, ctx.self(), change, *current.member(node), live))
+      return error;
+    if (change.kind == ClusterChange::Kind::kLeave) remove_member(current, node);
+  }
+  return std::nullopt;
 }
 
 Requester operator_of(const ClusterChange& change) {
@@ -189,16 +239,23 @@ std::optional<ClientError> check_unopened_database(const BucketChange& change, c
   return std::nullopt;
 }
 
-// Executes a command on a member, once it has passed all checks.
+// Executes a command other than a force, once it has passed all checks.
 void execute_command(const ClusterChange& change, Context& ctx) {
   using Kind = ClusterChange::Kind;
-  if (change.kind == Kind::kForceSingleNode) return ctx.config_log.force(operator_of(change), ctx);
   ConfigOperation operation;
-  operation.kind = change.kind == Kind::kLeave    ? ConfigOperation::Kind::kLeave
-                   : change.kind == Kind::kDown   ? ConfigOperation::Kind::kMarkDown
-                   : change.kind == Kind::kRemove ? ConfigOperation::Kind::kRemove
-                                                  : ConfigOperation::Kind::kReplace;
-  operation.node = subject_of(change, ctx).node;
+  if (change.site.empty()) {
+    operation.kind = change.kind == Kind::kLeave    ? ConfigOperation::Kind::kLeave
+                     : change.kind == Kind::kDown   ? ConfigOperation::Kind::kMarkDown
+                     : change.kind == Kind::kRemove ? ConfigOperation::Kind::kRemove
+                                                    : ConfigOperation::Kind::kReplace;
+    operation.node = subjects_of(change, ctx)->front();
+  } else {
+    VORDB_ASSERT(change.kind == Kind::kLeave || change.kind == Kind::kRemove,
+                 "the command does not apply to a site");
+    operation.kind = change.kind == Kind::kLeave ? ConfigOperation::Kind::kLeaveSite
+                                                 : ConfigOperation::Kind::kRemoveSite;
+    operation.site = change.site;
+  }
   operation.accept_loss = change.accept_loss;
   if (change.kind == Kind::kLeave && operation.node == ctx.self()) ctx.rebuild.set_leaving(false);
   submit_request(std::move(operation), operator_of(change), ctx);
@@ -249,7 +306,9 @@ void Commands::run_guards(Context& ctx) {
   for (GuardedChange& guarded : std::exchange(guarded_changes_, {})) {
     const ClusterChange& change = guarded.change;
     std::optional<ClientError> error = check_request(change, ctx);
-    if (!error && needs_guard(change, ctx)) {
+    const std::vector<NodeNumber> subjects =
+        error ? std::vector<NodeNumber>() : *subjects_of(change, ctx);
+    if (!error && needs_guard(change, subjects, ctx)) {
       const uint64_t now_us = ctx.now_us();
       const Timeouts timeouts = ctx.timeouts();
       const FailureDetector::Liveness liveness = ctx.liveness.detector().liveness(
@@ -259,11 +318,12 @@ void Commands::run_guards(Context& ctx) {
         guarded_changes_.push_back(std::move(guarded));
         continue;
       }
-      error = check_change(ctx.config(), ctx.self(), change, subject_of(change, ctx),
-                           liveness.live_nodes);
+      error = check_subjects(change, subjects, liveness.live_nodes, ctx);
     }
     if (error) {
       respond(operator_of(change), std::move(error), ctx);
+    } else if (change.kind == ClusterChange::Kind::kForce) {
+      forced_recovery_.begin(change, subjects, ctx);
     } else {
       execute_command(change, ctx);
     }

@@ -13,6 +13,7 @@
 
 #include "core/api/messages.h"
 #include "core/base/fields.h"
+#include "core/cluster/forced_recovery.h"
 #include "core/cluster/node/context.h"
 
 namespace vordb::cluster {
@@ -24,6 +25,8 @@ class Commands {
   // Executes or rejects the guarded commands that need not wait any longer.
   void run_guards(Context& ctx);
 
+  ForcedRecovery& forced_recovery() { return forced_recovery_; }
+
   void check(const LocalNode& node) const;  // asserts the invariants
 
  private:
@@ -34,7 +37,8 @@ class Commands {
   };
 
   std::vector<GuardedChange> guarded_changes_;
-  VORDB_FIELDS(Commands, guarded_changes_)
+  ForcedRecovery forced_recovery_;
+  VORDB_FIELDS(Commands, guarded_changes_, forced_recovery_)
 };
 
 }  // namespace vordb::cluster

@@ -13,7 +13,7 @@ Membership::Membership(const StartupState& start, const NodeOptions& options)
       clock_check_(start.hlc_upper_bound.ms(), start.service == ServiceLevel::kNormal),
       config_log_(node_, start.history.current.boot, start.votes),
       handshakes_(options, start.peer_processes),
-      outsiders_(start.displaced_by),
+      outsiders_(start.displaced_by, start.superseded_cluster),
       join_(node_),
       bootstrap_(node_, start.bootstrap),
       maintenance_(node_) {
@@ -51,6 +51,7 @@ void Membership::tick(Turn& turn) {
   if (!is_waiting_to_serve(ctx.service())) clock_check_.update(ctx);
   config_log_.tick(ctx);
   commands_.run_guards(ctx);
+  commands_.forced_recovery().tick(maintenance_.shard_reports(), ctx);
   maintenance_.tick(ctx);
   config_log_.make_progress(ctx);
 }
@@ -121,6 +122,12 @@ void Membership::step(const IncomingMessage& incoming, Turn& turn) {
   if (!node_.has_cluster() || from == 0) return;
 
   // Messages from nodes whose identity is in question.
+  if (body.has_force_request())
+    return commands_.forced_recovery().receive(body.force_request(), maintenance_.shard_reports(),
+                                               ctx);
+  if (body.has_force_report())
+    return commands_.forced_recovery().receive(from, body.force_report(), ctx);
+  if (body.has_force_notice()) return outsiders_.receive_notice(from, body.force_notice(), ctx);
   if (message.cluster() != ctx.config().cluster_hash())
     return outsiders_.receive_foreign(message, incoming.addressing.to, ctx);
   if (body.has_handshake()) return receive_handshake(message, ctx);
@@ -189,6 +196,8 @@ ReceiverState Membership::state_for(const IncomingMessage& incoming) const {
   const NodeNumber from = message.from_node();
   const Configuration& current = *node_.configuration();
   if (!node_.has_cluster()) return ReceiverState::kNoCluster;
+  if (from != 0 && (body.has_force_request() || body.has_force_report() || body.has_force_notice()))
+    return receiver_state();
   if (message.cluster() != current.cluster_hash()) return ReceiverState::kWrongCluster;
   if (from == 0) return ReceiverState::kFromSelf;
   if (body.has_handshake()) return receiver_state();

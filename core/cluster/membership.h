@@ -12,7 +12,7 @@
 // - identity/: the processes and addresses of members (Handshakes), and non-members (Outsiders)
 // - join/: joining (JoinDriver) or creating (BootstrapDriver) a cluster, and admitting nodes
 // - maintenance/: partition moves, rebuilds and other automatic changes (Maintenance)
-// - commands.h: the requests of clients and operators (Commands)
+// - commands.h: the requests of clients and operators (Commands, ForcedRecovery)
 #pragma once
 
 #include <cstdint>
@@ -82,6 +82,10 @@ class Membership {
   // The highest configuration epoch that `node` has reported; 0: none.
   uint64_t epoch_of(NodeNumber node) const { return liveness_.detector().epoch_of(node); }
 
+  // The time since the last message from `node`, as of the monotonic time `now_us`.
+  uint64_t silence_us(NodeNumber node, uint64_t now_us) const {
+    return liveness_.detector().silence_us(node, now_us);
+  }
   // The members that have yet to confirm that this process does not run on a stale clone of the
   // node's disk. The process serves no requests until they do (see CloneDetector).
   const std::vector<NodeNumber>& awaited_members() const {

@@ -63,6 +63,7 @@ Configuration single_node_configuration(const NodeOptions& options, uint64_t non
   first.node_id = options.node_id;
   first.address = options.address;
   first.zone = options.zone;
+  first.site = options.site;
   first.nonce = nonce;
   first.features = options.features;
   return cluster::make_bootstrap_entry(options, {first}, env.random);
@@ -142,6 +143,14 @@ absl::Status check_features(const NodeOptions& options, const StartupState& stat
       missing_features(state.configuration->enabled_features, options.features);
   if (missing.empty()) return absl::OkStatus();
   return absl::FailedPreconditionError(missing_features_message(missing));
+}
+
+absl::Status check_site(const NodeOptions& options, const StartupState& state) {
+  const Member* own = state.configuration->member(state.node);
+  if (!own || own->site == options.site) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "this node belongs to site ", own->site, ", not ", options.site, "; set site to ", own->site,
+      ". To change its site, let the node leave the cluster and join with an empty data_dir"));
 }
 
 // initial_members takes effect only at the first start.
@@ -227,7 +236,11 @@ absl::StatusOr<StartupState> start_node(uint16_t shard, const NodeOptions& optio
   state.nonce = node.nonce();
   state.column_families = uint16_t(node.column_families());
   if (status = read_configuration(env, &state); !status.ok()) return status;
-  if (cluster::can_be_displaced(*state.configuration)) state.displaced_by = node.displaced_by();
+  if (status = check_site(options, state); !status.ok()) return status;
+  if (state.node != 0 && node.superseded_cluster() == state.configuration->cluster_hash())
+    state.superseded_cluster = node.superseded_cluster();
+  if (cluster::can_be_displaced(*state.configuration) || state.superseded_cluster != 0)
+    state.displaced_by = node.displaced_by();
   if (node.outdated()) {
     state.service = ServiceLevel::kNoData;
   } else if (env.knobs.membership.start_wait_intervals != 0 &&

@@ -35,6 +35,7 @@ struct StartupState {
   cluster::AcceptorState votes;
   cluster::BootstrapRecord bootstrap;  // empty unless started with initial_members or seed_nodes
   std::string displaced_by;            // see pb::NodeRecord
+  uint64_t superseded_cluster = 0;     // likewise
 
   // The initial service level for the shards.
   ServiceLevel shard_service() const {
@@ -42,7 +43,7 @@ struct StartupState {
   }
   VORDB_FIELDS(StartupState, configuration, node, incarnation, history, peer_processes, nonce,
                column_families, service, hlc_upper_bound, has_corruption, votes, bootstrap,
-               displaced_by)
+               displaced_by, superseded_cluster)
 };
 
 // Loads the state for one shard. On an empty disk, shard 0 creates a single-node cluster, unless

@@ -101,7 +101,9 @@ void Broadcaster::send_waiting(Turn& turn) {
     for (const NodeNumber node : other_members(turn)) {
       if (has_room(node, turn) || !turn.peers.is_available(node) || receiver(node).is_stalled)
         continue;
-      if (!is_late) return;
+      // A slow link to another site must not delay the publisher. Its subscribers learn of the
+      // loss.
+      if (!is_late && turn.configuration.site_of(node) == turn.site.id) return;
       receiver(node).is_stalled = true;
     }
     Request request = std::move(waiting_.front());

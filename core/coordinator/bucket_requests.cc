@@ -12,7 +12,7 @@ void BucketRequests::serve_bucket_query(const AdmittedRequest& request) {
   ClientReply reply;
   reply.kind = ClientReply::Kind::kBuckets;
   if (request.operation == Operation::kListBuckets) {
-    reply.member_count = uint32_t(remaining_members(turn.configuration).size());
+    reply.member_count = uint32_t(count_remaining_members(turn.configuration, turn.site.id));
     reply.is_disk_full = turn.env.disk.free_space() != FreeSpace::kEnough;
     // `items` reports the grants of the requesting user.
     if (request.user == kAdminUser) {

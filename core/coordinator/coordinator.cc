@@ -172,9 +172,10 @@ void Coordinator::check_invariants(const Turn& turn) const {
     reserved += pending.reserved_bytes;
     if (!pending.quorum) return;
     const QuorumState& quorum = *pending.quorum;
-    VORDB_ASSERT(quorum.sets.partition_version ==
-                     OwnerSets::of(turn.configuration, pending.placement).partition_version,
-                 "a request must use the current partition version (C11)");
+    VORDB_ASSERT(
+        quorum.sets.partition_version ==
+            OwnerSets::of(turn.configuration, pending.placement, turn.site.id).partition_version,
+        "a request must use the current partition version (C11)");
     VORDB_ASSERT(!quorum.is_applied() || quorum.stage == Stage::kCollecting ||
                      quorum.stage == Stage::kWritingBack,
                  "an applied mutation must only be replicated (C13)");

@@ -113,7 +113,7 @@ void KeyLister::request_part(OpId op) {
   const RequestState& pending = state_of(op);
   ListingPart& part = *state_of(op).part;
   const ListingState& listing = *state_of(part.listing).listing;
-  const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
+  const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement, turn.site.id);
   part.retry_us = turn.env.clock.monotonic_us();
   if (!turn.env.buggify(CoordinatorFaultPoint::kFailOverListEarly))
     part.retry_us += turn.env.knobs.coordinator.list_failover_us;
@@ -150,7 +150,7 @@ void KeyLister::request_part(OpId op) {
 
 void KeyLister::request_at_home(OpId op, KeyList&& list) {
   ListingPart& part = *state_of(op).part;
-  const OwnerSets sets = OwnerSets::of(turn.configuration, list.placement);
+  const OwnerSets sets = OwnerSets::of(turn.configuration, list.placement, turn.site.id);
   // The rejections refer to positions in the owner list.
   if (std::exchange(state_of(op).partition_version, sets.partition_version) !=
       sets.partition_version)
@@ -168,7 +168,7 @@ void KeyLister::merge_replica_reply(KeyListReply&& reply) {
   const RequestState& pending = state_of(reply.op);
   ListingPart& part = *state_of(reply.op).part;
   const NodeNumber node = node_or_self(reply.node, turn);
-  if (OwnerSets::of(turn.configuration, pending.placement).bit(node) == 0 ||
+  if (OwnerSets::of(turn.configuration, pending.placement, turn.site.id).bit(node) == 0 ||
       has_node(part.responders, node))
     return;
   const OpId op = reply.op;
@@ -189,7 +189,7 @@ bool KeyLister::try_complete_part(OpId op) {
   const RequestState& pending = state_of(op);
   ListingPart& part = *state_of(op).part;
   ListingState& listing = *state_of(part.listing).listing;
-  const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
+  const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement, turn.site.id);
   // A cluster with fewer members than R can still list the bucket.
   const size_t needed = std::clamp<size_t>(sets.max_quorum(), 1, listing.min_responses);
   if (part.responders.size() < needed) return false;
@@ -219,7 +219,7 @@ void KeyLister::handle_list_reply(KeyListReply reply) {
   const OpId listing = part.listing;
   if (state_of(listing).listing->wants_all_replicas) return merge_replica_reply(std::move(reply));
   if (reply.error && part.home.is_required()) {
-    const OwnerSets sets = OwnerSets::of(turn.configuration, pending->placement);
+    const OwnerSets sets = OwnerSets::of(turn.configuration, pending->placement, turn.site.id);
     const bool tries_other =
         part.home.record_rejection(sets, node_or_self(reply.node, turn), *reply.error);
     if (reply.error->code == ErrorCode::kBucketNotFound || part.home.have_all_failed(sets))
@@ -229,7 +229,7 @@ void KeyLister::handle_list_reply(KeyListReply reply) {
     return;
   }
   if (reply.error) {
-    const OwnerSets sets = OwnerSets::of(turn.configuration, pending->placement);
+    const OwnerSets sets = OwnerSets::of(turn.configuration, pending->placement, turn.site.id);
     const bool all_tried =
         choose_replica(sets, sets.owners, part.tried_owners, /*self_last=*/false, turn) == 0;
     if (!all_tried) return request_part(reply.op);

@@ -26,7 +26,7 @@ const Bucket* bucket_of(const ClientRequest& request, const Turn& turn) {
 
 // Whether this node serves reads. If not, check_ready() reports the reason.
 bool serves_reads(const Turn& turn) {
-  return turn.configuration.is_member(turn.node) &&
+  return turn.configuration.is_member(turn.node) && turn.site.has_replicas &&
          (turn.service == ServiceLevel::kNormal || turn.service == ServiceLevel::kReadOnly);
 }
 
@@ -80,7 +80,7 @@ std::optional<CachedKey> KeyRequests::find_cached(const ClientRequest& request,
   if (request.all_replicas && !is_sole_owner(read.placement, turn)) return std::nullopt;
   read.needs_home = needs_home(request);
   if (r != 1 || !local_suffices || should_avoid_local(read.placement)) return std::nullopt;
-  if (read.needs_home && turn.configuration.home(read.placement).node != turn.node)
+  if (read.needs_home && turn.configuration.home(read.placement, turn.site.id).node != turn.node)
     return std::nullopt;
   read.partition_version = turn.configuration.partition(read.placement).partition_version;
   if (can_expire(bucket)) read.now_ms = shared.hlc.tick(turn.env.clock.now()).ms();
@@ -168,9 +168,10 @@ void KeyRequests::mutate(AdmittedRequest&& request, const Bucket& bucket) {
   // A large value needs a reservation, because it will be replicated.
   const bool is_large = !sole && payload_bytes(mutation) > max_unreserved_bytes(turn);
   // The direct path: the local vnode's reply completes the request.
-  const bool is_local = needs_home(request)
-                            ? turn.configuration.home(mutation.placement).node == turn.node
-                            : any_owner && !should_avoid_local(mutation.placement);
+  const bool is_local =
+      needs_home(request)
+          ? turn.configuration.home(mutation.placement, turn.site.id).node == turn.node
+          : any_owner && !should_avoid_local(mutation.placement);
   if (w == 1 && !read_first && !is_large && is_local && is_local_quorum(mutation.placement, turn)) {
     mutation.timeout_ms = pending.apply_timeout_ms(turn);
     mutation.op = shared.requests.insert(std::move(pending));
@@ -212,7 +213,7 @@ void KeyRequests::read(AdmittedRequest&& request, const Bucket& bucket) {
 
   const uint8_t r = uint8_t(request.r == 0 ? bucket.config.read_quorum : request.r);
   QuorumState quorum;
-  quorum.sets = OwnerSets::of(turn.configuration, read.placement);
+  quorum.sets = OwnerSets::of(turn.configuration, read.placement, turn.site.id);
   // A request with an r below the bucket's R gets no consistency guarantee.
   quorum.is_strict = is_strict(bucket) && r >= bucket.config.read_quorum &&
                      !(r == 1 && is_sole_owner(read.placement, turn));

@@ -75,9 +75,10 @@ bool NodeContextTracker::try_complete_read_first(OpId op) {
   const OwnerMask missing = quorum.sets.members & ~quorum.responders;
   const OwnerMask awaited = missing & ~suspected_replicas(quorum.sets, turn);
   // A write that no replica has was lost with its disk, and needs no cancellation. Former owners
-  // that are still handing off their data (draining) may have it too.
+  // that are still handing off their data (draining) may have it too, and so may other sites.
   const bool has_all_replicas =
-      missing == 0 && turn.configuration.partition(pending.placement).draining_owners.empty();
+      missing == 0 && turn.site.is_only_site &&
+      turn.configuration.partition(pending.placement).draining_owners.empty();
   const bool is_covered =
       has_all_replicas || quorum.merged_token.past.covers(quorum.causal_context->past);
   KeyMutation& mutation = *quorum.mutation;

@@ -264,7 +264,8 @@ void Reader::handle_single_read(OpId op, KeyReadReply&& reply) {
                               "the owners of the key are changing", "retry"};
   }
   QuorumState& quorum = *pending.quorum;
-  const bool is_sole_owner = quorum.sets.nodes.size() == 1 && quorum.sets.nodes[0] == turn.node;
+  const bool is_sole_owner =
+      turn.site.is_only_site && quorum.sets.nodes.size() == 1 && quorum.sets.nodes[0] == turn.node;
   if (reply.error && !is_sole_owner && reply.error->code != ErrorCode::kTooLarge) {
     quorum.error = *std::move(reply.error);
     return read_next_replica(op);

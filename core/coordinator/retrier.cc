@@ -166,7 +166,7 @@ void Retrier::apply_configuration(OpId op) {
   QuorumState& quorum = *pending.quorum;
   const BucketId bucket = quorum.mutation ? quorum.mutation->bucket : quorum.read.bucket;
   if (bucket != 0 && !turn.configuration.bucket(bucket)) return fail_bucket_dropped(op);
-  const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement);
+  const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement, turn.site.id);
   if (sets == quorum.sets) return;
   if (sets.partition_version == quorum.sets.partition_version) {
     // A member was removed: its responses no longer count.

@@ -120,6 +120,14 @@ std::optional<ClientError> check_ready(Operation operation, const Turn& turn) {
     return rejected(ErrorCode::kNotReady, "the node is joining another cluster",
                     "retry on another node");
   }
+  const bool needs_replicas = row_of(operation).is_key_op || operation == Operation::kListKeys ||
+                              operation == Operation::kRedisScan;
+  if (!turn.site.has_replicas && needs_replicas) {
+    return rejected(ErrorCode::kNotReady,
+                    absl::StrCat("site ", turn.options.site,
+                                 " is joining or leaving the cluster, and lacks replicas"),
+                    "use another site; `vordb-cli cluster handoff` shows the progress");
+  }
   if (turn.clock_ahead && mutates(operation)) {
     return rejected(
         ErrorCode::kUnavailable,
@@ -168,14 +176,21 @@ std::optional<ClientError> check_quorum(const ClientRequest& request, const Buck
   const uint32_t bucket_quorum = is_write ? bucket.config.write_quorum : bucket.config.read_quorum;
   const uint32_t needed = requested == 0 ? bucket_quorum : requested;
   if (needed == 1 && is_local_quorum(placement, turn)) return std::nullopt;
-  return check_replica_count(needed, OwnerSets::of(turn.configuration, placement), turn);
+  return check_replica_count(needed, OwnerSets::of(turn.configuration, placement, turn.site.id),
+                             turn);
 }
 
 std::optional<ClientError> check_replica_count(unsigned needed, const OwnerSets& sets,
                                                const Turn& turn) {
   if (needed <= sets.max_quorum()) return std::nullopt;
-  const size_t members = remaining_members(turn.configuration).size();
+  const size_t members = count_remaining_members(turn.configuration, turn.site.id);
   if (needed <= members) return std::nullopt;
+  if (!turn.site.is_only_site) {
+    return rejected(ErrorCode::kUnavailable,
+                    absl::StrCat("the request needs ", needed, " replicas, but site ",
+                                 turn.options.site, " has ", members),
+                    "quorums count within a site: add nodes to it, or lower the quorum");
+  }
   return rejected(
       ErrorCode::kUnavailable,
       absl::StrCat("the request needs ", needed, " replicas, but the cluster has ", members),

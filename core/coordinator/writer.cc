@@ -63,7 +63,7 @@ Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint
   QuorumState& quorum = *box;
   quorum.mutation = Box<KeyMutation>(std::move(planned));
   const KeyMutation& mutation = *quorum.mutation;
-  quorum.sets = OwnerSets::of(turn.configuration, mutation.placement);
+  quorum.sets = OwnerSets::of(turn.configuration, mutation.placement, turn.site.id);
   quorum.w = w;
   quorum.needs_read = read_first;
   quorum.responses_needed = bucket.config.read_quorum;
@@ -94,7 +94,7 @@ NodeNumber Writer::choose_mutator(RequestState& pending) const {
     return choose_replica(quorum.sets, quorum.sets.owners, quorum.tried_owners,
                           should_avoid_local(pending.placement), turn);
   }
-  const NodeNumber node = turn.configuration.idempotency_owner(pending.placement);
+  const NodeNumber node = turn.configuration.idempotency_owner(pending.placement, turn.site.id);
   return turn.peers.is_suspected(node) ? 0 : node;
 }
 
@@ -333,7 +333,7 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
   // under the current one.
   QuorumState quorum;
   quorum.stage = Stage::kCollecting;
-  quorum.sets = OwnerSets::of(turn.configuration, pending.placement);
+  quorum.sets = OwnerSets::of(turn.configuration, pending.placement, turn.site.id);
   quorum.mutator = turn.node;
   quorum.dot = reply.dot;
   quorum.reply = std::move(out);

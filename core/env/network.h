@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/base/ids.h"
 
@@ -35,7 +36,9 @@ struct PeerDirectory {
   // Includes removed members, which must be notified of their removal and may still have data to
   // hand off.
   std::map<NodeNumber, std::string> addresses;
-  VORDB_FIELDS(PeerDirectory, cluster, epoch, self, incarnation, start_id, addresses)
+  // The members in other sites or with a long round trip, whose links may be slow (S8).
+  std::vector<NodeNumber> distant_nodes;
+  VORDB_FIELDS(PeerDirectory, cluster, epoch, self, incarnation, start_id, addresses, distant_nodes)
 };
 
 class Network {

@@ -33,6 +33,7 @@ struct VnodeKnobs {
   uint64_t catch_up_timeout_intervals = 3;  // timeout of a catch-up request, in sync intervals
   uint64_t catch_up_threshold = 16;         // a backlog of more dots is sent only on request
   uint64_t max_catch_ups = 3;               // vnodes of one shard that catch up at once
+  uint64_t max_distant_transfers = 64;      // catch-ups and snapshots of one shard per distant node
   uint64_t max_push_entries = 2000;         // a read repair of more entries is left to gossip
   uint64_t max_fetches = 8;                 // snapshots received at once by one shard's vnodes
   uint64_t fetch_retry_us = 2'000'000;

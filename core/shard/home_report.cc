@@ -39,7 +39,7 @@ bool awaits_handover(const vnode::Vnode& vnode, const vnode::Turn& turn) {
            !vnode.features().home.is_released(roles.home);
   }
   return std::any_of(roles.owners.begin(), roles.owners.end(), [&](NodeNumber owner) {
-    return contains(roles.peers, owner) && turn.is_available(owner);
+    return contains(roles.site_peers, owner) && turn.is_available(owner);
   });
 }
 
@@ -51,9 +51,10 @@ bool should_claim(const vnode::Vnode& vnode, const vnode::Turn& turn) {
   };
   const vnode::ReplicaStatus& status = vnode.state().durable.status;
   return position(vnode.self().node) < position(roles.home.node) && roles.move_epoch == 0 &&
-         status.is_complete && status.can_serve_reads && !vnode.is_catching_up() &&
-         cluster::allows_claim(turn.configuration, vnode.id()) &&
-         std::all_of(roles.peers.begin(), roles.peers.end(), [&](NodeNumber peer) {
+         status.is_complete && status.can_serve_reads &&
+         !vnode.lags_behind_site(turn.suspected_peers) &&
+         cluster::allows_claim(turn.configuration, vnode.id(), roles.site) &&
+         std::all_of(roles.site_peers.begin(), roles.site_peers.end(), [&](NodeNumber peer) {
            return turn.is_available(peer) && vnode.state().peers.find(peer);
          });
 }
@@ -70,10 +71,10 @@ void add_homes(const VnodeSet& vnodes, const vnode::Turn& turn, ShardReport& rep
         report.written_databases.push_back(bucket);
     }
     const vnode::Roles& roles = vnode.roles();
-    if (!roles.has_database || roles.peers.empty() || vnode.state().is_erased() ||
+    if (!roles.has_database || roles.site_peers.empty() || vnode.state().is_erased() ||
         vnode.is_corrupt() || !(roles.is_serving() || roles.is_draining))
       return;
-    report.is_catching_up |= vnode.is_catching_up() || vnode.awaits_peers(turn.suspected_peers);
+    report.is_catching_up |= vnode.lags_behind_site(turn.suspected_peers);
     NodeNumber to = 0;
     if (!turn.is_stopping) {
       if (is_healthy && should_claim(vnode, turn)) to = vnode.self().node;

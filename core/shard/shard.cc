@@ -77,9 +77,18 @@ struct Shard::Call final : LocalVnodes {
 
   // ---- actors
   coordinator::Turn coordinator_turn() {
-    return {checked_env(),         *s.configuration, *s.options, s.cache,          s.outbox,
-            s.start_state.node,    s.peer_health,    s.service,  s.clock.is_ahead, *this,
-            s.backlog.is_stalled()};
+    return {checked_env(),
+            *s.configuration,
+            *s.options,
+            s.cache,
+            s.outbox,
+            s.start_state.node,
+            s.peer_health,
+            s.service,
+            s.clock.is_ahead,
+            *this,
+            s.backlog.is_stalled(),
+            s.site};
   }
   cluster::Turn membership_turn() { return {env, s.outbox}; }
   vnode::Turn vnode_turn() {
@@ -101,7 +110,8 @@ struct Shard::Call final : LocalVnodes {
             s.peer_health.suspected_nodes,
             s.peer_health.offline_nodes,
             s.is_stopping,
-            s.paused_after_us};
+            s.paused_after_us,
+            s.peer_health.round_trips};
   }
 
   void update_peers() {
@@ -119,11 +129,17 @@ struct Shard::Call final : LocalVnodes {
     std::erase_if(peers.addresses, [&](const auto& peer) {
       return peer.second == s.options->address && peer.first != s.start_state.node;
     });
+    for (const Member& member : configuration.members) {
+      if (member.site != s.options->site ||
+          round_trip_us(s.peer_health.round_trips, member.node) != 0)
+        peers.distant_nodes.push_back(member.node);
+    }
     env.network.set_peers(peers);
   }
 
   void apply_configuration(std::shared_ptr<const Configuration> configuration) {
     s.configuration = std::move(configuration);
+    s.site = LocalSite::of(*s.configuration, s.start_state.node);
     s.last_config_tick = s.ticks;
     update_peers();
     vnode::Turn turn = vnode_turn();
@@ -245,6 +261,7 @@ struct Shard::Call final : LocalVnodes {
   }
   void handle(ActorId, PeerHealth&& m) {
     const PeerHealth before = std::exchange(s.peer_health, std::move(m));
+    if (before.round_trips != s.peer_health.round_trips) update_peers();
     vnode::Turn turn = vnode_turn();
     for (const Member& member : s.configuration->members) {
       if (!before.is_available(member.node) && s.peer_health.is_available(member.node))
@@ -427,6 +444,7 @@ absl::Status Shard::start(Env& env) {
   s.start_state = *std::move(started);
   s.options.edit().column_families = s.start_state.column_families;
   s.configuration = s.start_state.configuration;
+  s.site = LocalSite::of(*s.configuration, s.start_state.node);
   s.endpoints = s.start_state.peer_processes.endpoints();
   s.coordinator = Cow(coordinator::Coordinator(s.index, env.random.next()));
   Call(s, env).update_peers();
@@ -504,7 +522,7 @@ void Shard::tick(Env& env) {
   Call call(s, env);
   env.telemetry.record_received(ActorKind::kCoordinator, kTagTick);
   s.backlog = env.disk.backlog();
-  const uint64_t now_us = env.clock.monotonic_us();
+  const uint64_t now_us = s.last_tick_us = env.clock.monotonic_us();
   const uint64_t pause_us = kPauseHeartbeats * std::max(s.options->heartbeat_us(), kTickMs * 1000);
   if (now_us > std::exchange(s.paused_after_us, now_us + pause_us)) {
     vnode::Turn vnodes = call.vnode_turn();
@@ -589,7 +607,7 @@ bool Shard::is_ready() const {
   const std::shared_ptr<const Configuration> current = configuration();
   return current->is_member(node()) && current->member(node())->status != MemberStatus::kJoining &&
          !is_waiting_to_serve(service()) && !has_no_vnodes(service()) &&
-         !impl_->backlog.is_stalled();
+         !impl_->backlog.is_stalled() && impl_->site.has_replicas;
 }
 
 NodeNumber Shard::node() const { return impl_->start_state.node; }
@@ -626,11 +644,13 @@ ShardStats Shard::stats(uint64_t now_ms) const {
   stats.rejected_messages = s.rejected_messages;
   stats.suspected_members = s.peer_health.suspected_nodes;
   stats.disk = s.backlog;
+  stats.has_site_replicas = s.site.has_replicas;
   stats.lost_members = s.configuration->lost_members;
   const Configuration& at_start = *s.start_state.configuration;
-  stats.started_after_failure = at_start.has_database() &&
-                                at_start.has_other_members(s.start_state.node) &&
-                                !at_start.is_stopping(s.start_state.node);
+  stats.started_after_failure =
+      at_start.has_database() &&
+      at_start.site_members(at_start.site_of(s.start_state.node)).size() > 1 &&
+      !at_start.is_stopping(s.start_state.node);
   stats.is_isolated = s.configuration->has_other_members(s.start_state.node) &&
                       std::all_of(s.configuration->members.begin(), s.configuration->members.end(),
                                   [&](const Member& member) {
@@ -649,11 +669,22 @@ ShardStats Shard::stats(uint64_t now_ms) const {
       stats.peers[node].clock_ahead_ms = ahead_ms;
     for (const Member& m : s.configuration->members) {
       const uint64_t epoch = (*s.membership)->epoch_of(m.node);
-      if (epoch != 0 && m.status != MemberStatus::kRemoved) stats.peers[m.node].epoch = epoch;
+      if (m.status == MemberStatus::kRemoved || m.node == s.start_state.node) continue;
+      PeerStats& peer = stats.peers[m.node];
+      peer.epoch = epoch;
+      peer.silence_ms = (*s.membership)->silence_us(m.node, s.last_tick_us) / 1000;
+      peer.round_trip_us = round_trip_us(s.peer_health.round_trips, m.node);
     }
   }
   // Must follow the assignment of suspected_members, which it reads.
-  s.vnodes.add_to(stats, *s.configuration, now_ms, (s.ticks - s.last_config_tick) * kTickMs);
+  s.vnodes.add_to(stats, *s.configuration, {now_ms, s.last_tick_us},
+                  (s.ticks - s.last_config_tick) * kTickMs);
+  if (!s.site.is_only_site) {
+    // An idle peer sends a digest only every few sync intervals.
+    const uint64_t intervals = kDefaultKnobs.digest_resend_intervals + 2;
+    s.vnodes.add_silent_peers(stats, s.last_tick_us,
+                              intervals * s.options->sync_interval_ms * 1000);
+  }
   // The stable time stands still while the shard is idle, which is not lag.
   if (s.last_converged_ms != 0 && s.last_converged_ms <= now_ms)
     stats.stable_lag_ms = std::min(stats.stable_lag_ms, now_ms - s.last_converged_ms);
@@ -668,7 +699,7 @@ void Shard::Impl::add_to(Fingerprint& fingerprint) const {
       [&](std::string_view name, const auto& field) {
         const bool included =
             name != "cache" && name != "ticks" && name != "paused_after_us" &&
-            name != "last_report_tick" && name != "last_config_tick" &&
+            name != "last_tick_us" && name != "last_report_tick" && name != "last_config_tick" &&
             name != "last_converged_ms" && name != "commits" && name != "rejected_messages" &&
             (name != "configuration" || !membership);  // already covered by the membership actor
         if (included) add_fields(field, fingerprint);

@@ -40,6 +40,7 @@ struct Shard::Impl {
   Cow<NodeOptions> options;
   StartupState start_state;
   std::shared_ptr<const Configuration> configuration;
+  LocalSite site;                                      // derived from `configuration`
   std::optional<Cow<cluster::Membership>> membership;  // present on shard 0 only
   Cow<coordinator::Coordinator> coordinator;
   VnodeSet vnodes;
@@ -52,6 +53,7 @@ struct Shard::Impl {
   KeyCache cache;
   uint64_t ticks = 0;
   uint64_t paused_after_us = UINT64_MAX;  // see vnode::Turn
+  uint64_t last_tick_us = 0;              // monotonic
   bool is_stopping = false;
   uint64_t last_config_tick = 0;   // the tick at which the configuration last changed
   uint64_t last_converged_ms = 0;  // wall time at which all vnodes were last seen in sync; 0: never
@@ -72,11 +74,11 @@ struct Shard::Impl {
   // Adds the state that Shard::fingerprint() covers.
   void add_to(Fingerprint& fingerprint) const;
 
-  VORDB_FIELDS(Impl, index, options, start_state, configuration, membership, coordinator, vnodes,
-               node_context, peer_health, backlog, endpoints, service, clock, cache, ticks,
-               paused_after_us, is_stopping, last_config_tick, last_converged_ms, last_report,
-               last_report_tick, outbox, requests, queued_requests, next_outbox_index, next_request,
-               is_dispatching, has_membership_write, commits, rejected_messages)
+  VORDB_FIELDS(Impl, index, options, start_state, configuration, site, membership, coordinator,
+               vnodes, node_context, peer_health, backlog, endpoints, service, clock, cache, ticks,
+               paused_after_us, last_tick_us, is_stopping, last_config_tick, last_converged_ms,
+               last_report, last_report_tick, outbox, requests, queued_requests, next_outbox_index,
+               next_request, is_dispatching, has_membership_write, commits, rejected_messages)
 };
 
 }  // namespace vordb

@@ -21,6 +21,10 @@ struct PeerStats {
   uint64_t unacknowledged_dots = 0;       // mutations stored here but not acknowledged by the peer
   std::optional<int64_t> clock_ahead_ms;  // local wall clock minus the peer's; shard 0 only
   uint64_t epoch = 0;  // the peer's configuration epoch, or 0 if unknown; shard 0 only
+  // The slowest vnode has all mutations that the peer had this long ago (S10); 0: it keeps up.
+  uint64_t lag_ms = 0;
+  uint64_t silence_ms = 0;     // the time since the peer's last message; shard 0 only
+  uint64_t round_trip_us = 0;  // 0 within a local network; shard 0 only
 };
 
 // A snapshot taken on the shard's thread. Counters are cumulative since the process started.
@@ -43,7 +47,7 @@ struct ShardStats {
   uint64_t deferred_retries = 0;    // postponed by the retry budget
   uint64_t dot_log_records = 0;     // mutations retained for repair; an upper bound
   uint64_t journaled_records = 0;   // those of them that are held in memory
-  uint64_t catching_up_vnodes = 0;  // fetching a backlog of missed mutations
+  uint64_t catching_up_vnodes = 0;  // fetching a backlog of missed mutations within the site
 
   // ---- home replicas of Redis databases (docs/internals/homes.md)
   uint64_t home_vnodes = 0;
@@ -65,9 +69,10 @@ struct ShardStats {
   uint64_t gossip_keys = 0;     // keys sent by anti-entropy
   uint64_t gossip_bytes = 0;    // bytes sent by anti-entropy
   uint64_t read_repairs = 0;
-  uint64_t uncollected_entries = 0;     // expired or deleted entries that cannot be collected yet
-  uint64_t fetching_vnodes = 0;         // currently receiving a snapshot
-  uint64_t handoff_received_bytes = 0;  // the handoff_ fields count snapshot transfers
+  uint64_t ignored_future_messages = 0;  // from other sites, with timestamps too far ahead
+  uint64_t uncollected_entries = 0;      // expired or deleted entries that cannot be collected yet
+  uint64_t fetching_vnodes = 0;          // currently receiving a snapshot
+  uint64_t handoff_received_bytes = 0;   // the handoff_ fields count snapshot transfers
   uint64_t handoff_sent_bytes = 0;
   uint64_t handoff_received_entries = 0;
   uint64_t scrubbing_vnodes = 0;   // comparing their entries with other replicas
@@ -85,6 +90,7 @@ struct ShardStats {
   std::map<NodeNumber, PeerStats> peers;
   std::vector<NodeNumber> suspected_members;  // members that are not expected to respond
   bool is_isolated = false;                   // there are other members, and all are suspected
+  bool has_site_replicas = true;              // see LocalSite::has_replicas
   // The members that must confirm that this node's disk is not a stale clone before it serves
   // (C24).
   std::vector<NodeNumber> awaited_members;

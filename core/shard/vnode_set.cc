@@ -1,6 +1,7 @@
 #include "core/shard/vnode_set.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -233,7 +234,7 @@ void VnodeSet::checkpoint(vnode::Turn& turn) {
 }
 
 void VnodeSet::flush(vnode::Turn& turn) {
-  const bool catch_up_ended = background_limits.catch_ups.take_wakeup();
+  const bool catch_up_ended = background_limits.take_transfer_wakeup();
   if (background_limits.fast_scans.take_wakeup() || catch_up_ended) {
     vnodes_.for_each([&](VnodeTable::Slot& vnode) {
       if (vnode->has_backlog()) vnode.edit().resume_backlog(turn);
@@ -257,7 +258,7 @@ void VnodeSet::repeat_home_barriers(std::optional<NodeNumber> returned_peer, vno
     // A peer that was stopped as planned has executed no fallbacks.
     const bool is_affected =
         !returned_peer ||
-        (contains(vnode->roles().peers, *returned_peer) &&
+        (contains(vnode->roles().site_peers, *returned_peer) &&
          (!turn.configuration.is_stopping(*returned_peer) || vnode->features().home.is_waiting()));
     if (is_affected) vnode.edit().repeat_home_barrier(turn);
   });
@@ -290,6 +291,9 @@ void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) c
   vnodes_.for_each([&](const vnode::Vnode& vnode) {
     if (vnode.is_caught_up())
       report.caught_up_vnodes.push_back({vnode.id(), vnode.roles().move_epoch});
+    const vnode::SharedState& state = vnode.state();
+    if (state.durable.status.is_complete && !state.is_corrupt() && !state.is_erased())
+      report.complete_placements.push_back(vnode.id());
     report.has_data = report.has_data || vnode.has_data();
     report.has_corruption = report.has_corruption || (vnode.is_corrupt() && !vnode.is_dropped());
     if (vnode.roles().is_draining && !vnode.is_dropped()) undrained.push_back(vnode.id().partition);
@@ -303,8 +307,24 @@ void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) c
   }
 }
 
-void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uint64_t now_ms,
+void VnodeSet::add_silent_peers(ShardStats& stats, uint64_t now_us, uint64_t max_silence_us) const {
+  std::map<NodeNumber, uint64_t> last_arrivals_us;
+  vnodes_.for_each([&](const vnode::Vnode& vnode) {
+    if (!replicates(vnode) || !vnode.roles().is_owner) return;
+    for (const NodeNumber peer : vnode.roles().receivers) {
+      uint64_t& last_us = last_arrivals_us[peer];
+      last_us = std::max(last_us, vnode.state().peers.last_arrival_us(peer));
+    }
+  });
+  for (const auto& [peer, last_us] : last_arrivals_us) {
+    if (last_us == 0 || now_us <= last_us + max_silence_us) continue;
+    stats.peers[peer].lag_ms = std::max(stats.peers[peer].lag_ms, (now_us - last_us) / 1000);
+  }
+}
+
+void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, const Instant& now,
                       uint64_t initial_lag_ms) const {
+  const uint64_t now_ms = now.wall_ms;
   stats.keys_purged = metrics.keys_purged;
   stats.spilled_records = metrics.spilled_records;
   stats.scrub_ranges = metrics.scrub.matched_ranges;
@@ -316,6 +336,7 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uin
   stats.delta_bytes = metrics.replication.delta_bytes;
   stats.gossip_keys = metrics.replication.gossip_keys;
   stats.gossip_bytes = metrics.replication.gossip_bytes;
+  stats.ignored_future_messages = metrics.replication.ignored_future_messages;
   stats.handoff_received_bytes = metrics.replication.snapshot_bytes_received;
   stats.handoff_sent_bytes = metrics.replication.snapshot_bytes_sent;
   stats.handoff_received_entries = metrics.replication.snapshot_entries_received;
@@ -333,8 +354,7 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uin
     stats.caught_up_vnodes += receiving && vnode.is_caught_up();
     stats.draining_vnodes += roles.is_draining && !vnode.is_dropped();
     stats.fetching_vnodes += vnode.is_fetching_snapshot();
-    stats.catching_up_vnodes +=
-        vnode.is_catching_up() || vnode.awaits_peers(stats.suspected_members);
+    stats.catching_up_vnodes += vnode.lags_behind_site(stats.suspected_members);
     stats.dot_log_records += vnode.dot_log_records();
     stats.journaled_records += vnode.state().journaled.records().size();
     stats.uncollected_entries += vnode.due_entries();
@@ -346,6 +366,10 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, uin
       max_dots = std::max(max_dots, dots);
     }
     stats.unacknowledged_dots += max_dots;
+    for (const NodeNumber peer : roles.peers) {
+      if (const uint64_t lag_us = vnode.state().peers.lag_us(peer, now.monotonic_us); lag_us != 0)
+        stats.peers[peer].lag_ms = std::max(stats.peers[peer].lag_ms, lag_us / 1000);
+    }
     if (vnode.is_converged(configuration)) return;
     const uint64_t stable_ms = vnode.stable_time().ms();
     const uint64_t lag_ms = stable_ms == 0 ? initial_lag_ms : now_ms - std::min(now_ms, stable_ms);

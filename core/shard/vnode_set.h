@@ -75,8 +75,11 @@ class VnodeSet {
   void add_to(ShardReport& report, const Configuration& configuration) const;
   // Fills in the vnode and replication metrics. The lag of a vnode that has never been in sync with
   // its peers is reported as `initial_lag_ms`.
-  void add_to(ShardStats& stats, const Configuration& configuration, uint64_t now_ms,
+  void add_to(ShardStats& stats, const Configuration& configuration, const Instant& now,
               uint64_t initial_lag_ms) const;
+  // Reports lag behind each peer from which no announcement has arrived for `max_silence_us`. A
+  // congested link drops them, and the vnodes then cannot know what they lack.
+  void add_silent_peers(ShardStats& stats, uint64_t now_us, uint64_t max_silence_us) const;
 
   // Shard-wide state that vnodes access through vnode::Turn.
   std::vector<PlacementId> unflushed_vnodes;  // the vnodes that have changes for flush()

@@ -1,5 +1,6 @@
 #include "core/vnode/dispatcher.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -95,6 +96,7 @@ void Dispatcher::on_read_complete(OpId op, ReadResult& result) {
 // leaves the vnode before this call (D1).
 void Dispatcher::on_durable(CommitGroup& group) {
   GroupCommitter(*this).record_durable(group);
+  vnode.peers.record_durable(vnode.durable.clock);
   for (Waiter& waiter : group.waiters) writer().send_reply(std::move(waiter));
   for (const AckWaiter& waiter : group.acks) ack_sender().acknowledge_durable(waiter);
   for (DelayedReply& reply : group.delayed_replies) reader().send_delayed_reply(std::move(reply));
@@ -159,6 +161,17 @@ void Dispatcher::on_peer_message(const pb::PeerMessage& message) {
   }
 }
 
+// A vnode without a full copy has nothing to protect, and must adopt the time of its peers.
+bool Dispatcher::is_too_far_ahead(const pb::PeerMessage& message) const {
+  if (contains(vnode.roles.site_peers, message.from_node()) || !vnode.status.is_complete)
+    return false;
+  const Hlc sent{std::max({message.delta().hlc(), message.gossip().hlc(), message.push().hlc(),
+                           message.snapshot_part().updates().hlc()})};
+  const Hlc own =
+      std::max(vnode.time.at(turn.env.clock.now()), turn.hlc_upper_bound.durable_bound());
+  return sent.ms() > own.ms() + NodeOptions::hlc_tolerance_ms(turn.options.max_clock_drift_ms);
+}
+
 void Dispatcher::on_updates(const pb::PeerMessage& message, const crdt::ReplicaId& from) {
   // An empty vnode accepts no data before it has the fence (D8), and a former owner accepts only
   // the snapshot that it needs for its handoff. Gossip resends dropped data where needed. Unless
@@ -168,7 +181,9 @@ void Dispatcher::on_updates(const pb::PeerMessage& message, const crdt::ReplicaI
   if (!vnode.status.is_activated || !(vnode.roles.is_serving() || is_awaited_part) ||
       turn.env.disk.free_space() == FreeSpace::kCritical)
     return;
-  if (message.has_delta()) {
+  if (vnode.roles.has_remote_peers() && is_too_far_ahead(message)) {
+    ++turn.metrics.replication.ignored_future_messages;
+  } else if (message.has_delta()) {
     merger().receive(message.delta(), from, message.partition_version());
   } else if (message.has_push()) {
     merger().receive(message.push(), from, message.partition_version());
@@ -225,6 +240,7 @@ void Dispatcher::on_configuration_change() {
   ack_sender().send_delayed_acks();
   GroupCommitter(*this).end_sole_ownership();
   GroupCommitter(*this).erase_dropped_buckets();
+  if (vnode.lifecycle.is_discarded()) handoff().advance();
 }
 
 void Dispatcher::tick() {
@@ -233,7 +249,8 @@ void Dispatcher::tick() {
   // Spreads the work of the next checkpoint over a sync interval.
   if (turn.journal.is_checkpoint_near(turn.env.knobs.vnode, turn.options.sync_interval_ms))
     GroupCommitter(*this).checkpoint();
-  if (vnode.is_sole_owner()) return;
+  // The other owners may have been removed before this vnode was ready.
+  if (vnode.is_sole_owner()) return handoff().advance();
   GroupCommitter(*this).renew_upper_bound();
   announcer().tick();
   handoff().advance();

@@ -84,11 +84,14 @@ class Dispatcher : Component {
   }
 
   // Whether this owner may lack many writes, because it is still fetching missed mutations or has
-  // received no announcement since it started (D18).
+  // received no announcement since it started (D18). Lag behind other sites does not count (S9).
   bool is_stale() const {
-    return features_.replication.is_catching_up() ||
-           (vnode.peers.empty() && !vnode.roles.peers.empty());
+    const std::vector<NodeNumber>& peers = vnode.roles.site_peers;
+    return !peers.empty() &&
+           (features_.replication.is_catching_up_from(peers) || !vnode.peers.has_any(peers));
   }
+  // Whether data from another site has timestamps that are too far ahead to be merged (S12).
+  bool is_too_far_ahead(const pb::PeerMessage& message) const;
 
   void run_queued_tasks();
   // Runs a key task, and then those that have waited for its key, until one has to wait.

@@ -41,9 +41,9 @@ void Handoff::activate(Hlc min_hlc) {
 size_t Handoff::count_covered_owners() const {
   size_t num_covered = 0;
   for (const NodeNumber owner : vnode.roles.owners) {
-    const PeerView* peer = vnode.peers.find(owner);
-    const bool covered = peer && peer->partition_version == vnode.roles.partition_version &&
-                         peer->is_activated && vnode.durable.clock.covers(peer->clock);
+    const PeerView* peer = vnode.peers.find_covered(owner);
+    const bool covered =
+        peer && peer->partition_version == vnode.roles.partition_version && peer->is_activated;
     if (owner == vnode.self.node || covered) ++num_covered;
   }
   return num_covered;
@@ -53,24 +53,41 @@ size_t Handoff::count_covered_owners() const {
 // this generation. If so, this vnode has everything that was sent before it started (D16).
 bool Handoff::covers_complete_owner() const {
   return std::any_of(vnode.roles.peers.begin(), vnode.roles.peers.end(), [&](NodeNumber node) {
-    const PeerView* view = vnode.peers.find_current(node, vnode.peer_context(turn.configuration));
+    const PeerView* view = vnode.peers.find_covered(node);
     const crdt::ReplicaId* self_row = view ? view->fence.latest(vnode.self.node) : nullptr;
-    return view && view->is_complete && self_row && *self_row == vnode.self &&
-           vnode.durable.clock.covers(view->clock);
+    return self_row && *self_row == vnode.self && view->is_complete &&
+           PeerViewTable::is_current(*view, vnode.peer_context(turn.configuration));
   });
+}
+
+bool Handoff::awaits_other_site() const {
+  const Roles& roles = vnode.roles;
+  if (!roles.has_remote_peers() ||
+      cluster::handoff_quorum(turn.configuration, vnode.id, roles.site) ==
+          cluster::uncapped_handoff_quorum(turn.configuration, vnode.id, roles.site))
+    return false;
+  bool has_source = false;
+  for (const NodeNumber owner : roles.all_owners) {
+    if (contains(roles.owners, owner)) continue;
+    has_source = true;
+    const PeerView* view = vnode.peers.find_covered(owner);
+    if (view && view->is_complete &&
+        PeerViewTable::is_current(*view, vnode.peer_context(turn.configuration)))
+      return false;
+  }
+  return has_source;
 }
 
 // Other owners may have handled idempotency keys before this one took over. Stored results are
 // replicated with their dots, so this vnode has all of them once it durably covers an announcement
-// of every peer that was made after the role changed (D17).
+// of every peer in its site that was made after the role changed (D17, S6).
 void Handoff::update_results_since() {
   const Roles& roles = vnode.roles;
   if (!roles.is_idempotency_owner || vnode.has_all_results()) return;
   const bool all_covered =
-      std::all_of(roles.peers.begin(), roles.peers.end(), [&](NodeNumber node) {
-        const PeerView* view = vnode.peers.find(node);
-        return view && view->epoch >= roles.idempotency_owner_since &&
-               vnode.durable.clock.covers(view->clock);
+      std::all_of(roles.site_peers.begin(), roles.site_peers.end(), [&](NodeNumber node) {
+        const PeerView* view = vnode.peers.find_covered(node);
+        return view && view->epoch >= roles.idempotency_owner_since;
       });
   if (all_covered) mutable_status().results_since_epoch = roles.idempotency_owner_since;
 }
@@ -89,8 +106,8 @@ void Handoff::advance() {
   // owners. `move_epoch` identifies the move, and is 0 if there is none.
   const bool caught_up = vnode.roles.move_epoch == 0 || !vnode.roles.is_pending_owner ||
                          vnode.lifecycle.is_caught_up(vnode.roles.move_epoch);
-  if (vnode.status.can_serve_reads && caught_up) return maybe_drop();
-  const size_t needed = cluster::handoff_quorum(turn.configuration, vnode.id);
+  if ((vnode.status.can_serve_reads && caught_up) || awaits_other_site()) return maybe_drop();
+  const size_t needed = cluster::handoff_quorum(turn.configuration, vnode.id, vnode.roles.site);
   const size_t num_covered = count_covered_owners();
   if (vnode.roles.is_pending_owner && vnode.roles.move_epoch != 0 && num_covered >= needed)
     vnode.lifecycle.mark_caught_up(vnode.roles.move_epoch);
@@ -127,12 +144,13 @@ bool Handoff::is_handed_off() const {
 // C22: erases all data in one batch if nothing is pending and the handoff is complete. Corrupt data
 // cannot be handed off. It is treated as a lost disk (C23), and the move has completed without it.
 void Handoff::maybe_drop() {
-  if (!vnode.roles.is_draining || vnode.is_erased()) return;
+  if (!(vnode.roles.is_draining || vnode.lifecycle.is_discarded()) || vnode.is_erased()) return;
   if (!vnode.is_idle() || is_sending_ || snapshots_.is_sending()) return;
   if (snapshots_.is_fetching()) return;
   if (!vnode.is_corrupt() && !is_handed_off()) return;
   if (turn.env.buggify(VnodeFaultPoint::kDelayErase)) return;
-  VORDB_ASSERT(!vnode.roles.is_serving(), "only a former owner may erase its replica (C22)");
+  VORDB_ASSERT(!vnode.roles.is_serving() || vnode.lifecycle.is_discarded(),
+               "only a former owner may erase its replica (C22)");
   CommitGroup& group = open_group();
   group.erases_vnode = true;
   vnode.lifecycle.begin_drop();

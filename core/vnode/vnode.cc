@@ -124,9 +124,11 @@ bool Vnode::needs_poll() const {
          features_.home.is_waiting();
 }
 
-bool Vnode::awaits_peers(std::span<const NodeNumber> suspected) const {
-  if (!roles().is_owner || is_corrupt()) return false;
-  return std::any_of(roles().receivers.begin(), roles().receivers.end(), [&](NodeNumber peer) {
+bool Vnode::lags_behind_site(std::span<const NodeNumber> suspected) const {
+  if (features_.replication.is_catching_up_from(roles().site_peers)) return true;
+  if (!roles().is_owner || state_.is_corrupt()) return false;
+  const auto peers = std::span(roles().receivers).first(roles().site_receivers);
+  return std::any_of(peers.begin(), peers.end(), [&](NodeNumber peer) {
     return !contains(suspected, peer) && !(is_activated() && state_.peers.find(peer));
   });
 }

@@ -133,7 +133,7 @@ class Vnode {
   Hlc highest_hlc() const { return state_.time.last(); }
   // The timestamp up to which this vnode has merged all mutations of all owners (D10).
   Hlc stable_time() const { return state_.stable_time.local; }
-  bool is_corrupt() const { return state_.is_corrupt(); }
+  bool is_corrupt() const { return state_.is_corrupt() && !state_.lifecycle.is_discarded(); }
   // Whether the vnode has learned each node's latest replica ID. It needs them to reject messages
   // from earlier processes, so it accepts no data until then (D8).
   bool is_activated() const { return state_.status.is_activated; }
@@ -149,9 +149,10 @@ class Vnode {
   }
   bool is_fetching_snapshot() const { return features_.snapshot.is_fetching(); }
   bool is_catching_up() const { return features_.replication.is_catching_up(); }
-  // Whether the vnode cannot know yet which writes it has missed. Any single peer may be the only
-  // one that has a write, so it needs an announcement from each that is not `suspected`.
-  bool awaits_peers(std::span<const NodeNumber> suspected) const;
+  // Whether the vnode may lack many writes of its own site: it is fetching them, or cannot know yet
+  // which it has missed. Any single peer may be the only one that has a write, so it needs an
+  // announcement from each that is not `suspected`.
+  bool lags_behind_site(std::span<const NodeNumber> suspected) const;
   // An upper bound on the number of replication log records. It is too high after a restart.
   uint64_t dot_log_records() const;
   bool is_scrubbing() const { return features_.scrub.in_progress(); }

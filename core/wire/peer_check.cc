@@ -38,6 +38,7 @@ absl::Status check_challenge(const pb::JoinChallenge& challenge) {
 absl::Status check_join(const pb::JoinRequest& join) {
   if (!is_node_id(join.node_id()))
     return field_error("JoinRequest.node_id", "must be a valid node ID");
+  if (!is_node_id(join.site())) return field_error("JoinRequest.site", "must be a valid name");
   if (!parse_address(join.address()))
     return field_error("JoinRequest.address", "must be host:port");
   if (!parse_address(join.reply_address()))
@@ -66,6 +67,8 @@ absl::Status check_bootstrap(const pb::ClusterMessage& body) {
     const pb::BootstrapHello& hello = body.bootstrap_hello();
     if (!is_node_id(hello.node_id()))
       return field_error("BootstrapHello.node_id", "must be a valid node ID");
+    if (!is_node_id(hello.site()))
+      return field_error("BootstrapHello.site", "must be a valid name");
     if (!parse_address(hello.reply_address()))
       return field_error("BootstrapHello.reply_address", "must be host:port");
   }
@@ -110,6 +113,8 @@ absl::Status check_peer_message(const pb::PeerMessage& message) {
       if (body.has_join()) return check_join(body.join());
       if (body.has_handshake()) return check_handshake(body.handshake());
       if (body.has_join_reply()) return check_join_reply(body.join_reply());
+      if (body.has_force_request() && !parse_address(body.force_request().reply_address()))
+        return field_error("ForceRequest.reply_address", "must be host:port");
       return check_bootstrap(body);
     }
     default:

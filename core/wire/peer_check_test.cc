@@ -195,6 +195,7 @@ TEST_CASE("peer check: validates the sender, error replies and join requests") {
   request->set_node_id("n1");
   request->set_address("host:7001");
   request->set_reply_address("host:7001");
+  request->set_site("default");
   request->set_ring_size(8);
   CHECK(error_of(join) == "");
   request->set_node_id("n 1");

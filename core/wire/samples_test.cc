@@ -238,8 +238,8 @@ Configuration sample_configuration() {
   config.ttl_seconds = 60;
   Configuration next = *create_bucket(result, config);
   next.members[2].status = MemberStatus::kLeaving;
-  next.partitions[0].move_epoch = next.partitions[0].partition_version = next.epoch;
-  next.partitions[0].next_owners = {1, 2};
+  next.partitions[0].sites[0].move_epoch = next.partitions[0].partition_version = next.epoch;
+  next.partitions[0].sites[0].next_owners = {1, 2};
   next.partitions[1].draining_owners = {3};
   next.removed_epoch = kFirstEpoch;
   next.recent_operations = {7, 0x0102030405060708};

@@ -146,6 +146,14 @@ groups:
           summary: "The p99 fsync latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}."
           runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbdiskslow
 
+      - alert: VorDBSiteLag
+        expr: max by (job, site, from_site) (vordb_site_lag_seconds) > 60
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Site {{ $labels.site }} is {{ $value | humanizeDuration }} behind site {{ $labels.from_site }}."
+          runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbsitelag
+
       - alert: VorDBClockSkew
         expr: max by (job, instance) (abs(vordb_peer_clock_ahead_seconds)) > 2.5
         for: 2m

@@ -299,6 +299,20 @@ tests:
               runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbredisorderlost
       - { alertname: VorDBRedisOrderLost, eval_time: 30m }
 
+  - name: a site falls behind
+    interval: 1m
+    input_series:
+      - { series: 'vordb_site_lag_seconds{job="vordb", instance="a", site="eu", from_site="us"}', values: "0x5 90x10" }
+    alert_rule_test:
+      - { alertname: VorDBSiteLag, eval_time: 5m }
+      - alertname: VorDBSiteLag
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: vordb, site: eu, from_site: us }
+            exp_annotations:
+              summary: Site eu is 1m 30s behind site us.
+              runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbsitelag
+
   - name: a clock falls behind
     interval: 1m
     input_series:

@@ -115,11 +115,23 @@ function showRing({ replicas, available_replicas: available }) {
     element("li", { class: `dot ${group.severity}` }, `${group.count} with ${label}`)));
 }
 
-function showMembers({ members, problems }) {
+function showMembers({ members, problems, site_links: links }) {
+  const sites = [...new Set(members.map((member) => member.site))];
+  if (sites.length < 2) return show("members", memberTable(members, problems));
+  const describe = (link) => `${link.from_site}: ${link.reachable ? `${link.round_trip_ms} ms away, `
+    : "unreachable, "}lag ${formatSeconds(link.lag_ms / 1000)}`;
+  show("members", ...sites.flatMap((site) => [
+    element("h3", {}, `Site ${site}`),
+    element("p", { class: "muted" }, links.filter((link) => link.site === site).map(describe).join(" · ")),
+    memberTable(members.filter((member) => member.site === site), problems),
+  ]));
+}
+
+function memberTable(members, problems) {
   const total = members.reduce((sum, member) => sum + member.partitions, 0) || 1;
   const severityOf = (member) =>
     problems.find((problem) => problem.node_id === member.node_id)?.severity ?? "ok";
-  show("members", table(
+  return table(
     ["Node", "Status", "Zone", "Share", "Lag", "Clock", "Certificate", "Version"],
     members.map((member) => [
       element("span", { title: member.address }, member.node_id),
@@ -131,7 +143,7 @@ function showMembers({ members, problems }) {
       optional(member.certificate_expires_seconds,
         (seconds) => (seconds <= 0 ? "expired" : `${Math.floor(seconds / 86400)} days left`)),
       member.version ?? "–",
-    ])));
+    ]));
 }
 
 async function pollHealth() {

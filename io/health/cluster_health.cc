@@ -67,6 +67,7 @@ class HealthEvaluator {
     for (const MemberHealth& member : health_.members) check_member(member);
     check_outsiders();
     check_majority();
+    check_sites();
     check_handoff();
     check_replication();
     check_clocks();
@@ -94,7 +95,9 @@ class HealthEvaluator {
   void list_members() {
     std::map<NodeNumber, uint32_t> owned;
     for (const Partition& partition : configuration_.partitions) {
-      for (const NodeNumber node : partition.owners) ++owned[node];
+      for (const SitePartition& site : partition.sites) {
+        for (const NodeNumber node : site.owners) ++owned[node];
+      }
     }
     for (const Member& member : configuration_.members) {
       if (member.status == MemberStatus::kRemoved) continue;
@@ -109,15 +112,19 @@ class HealthEvaluator {
         writable_.insert(member.node);
       health_.members.push_back({member, owned[member.node], seen});
     }
+    std::ranges::stable_sort(health_.members, {},
+                             [](const MemberHealth& m) { return m.member.site; });
   }
 
   void list_partitions() {
     size_t fewest_replicas = kMaxReplication;
     for (const Partition& partition : configuration_.partitions) {
-      const auto available = std::count_if(partition.owners.begin(), partition.owners.end(),
-                                           [this](NodeNumber node) { return is_available(node); });
-      health_.partitions.push_back({uint32_t(partition.owners.size()), uint32_t(available)});
-      fewest_replicas = std::min(fewest_replicas, partition.owners.size());
+      PartitionHealth& health = health_.partitions.emplace_back();
+      for (const SitePartition& site : partition.sites) {
+        health.replicas += uint32_t(site.owners.size());
+        for (const NodeNumber node : site.owners) health.available += is_available(node);
+        if (!site.owners.empty()) fewest_replicas = std::min(fewest_replicas, site.owners.size());
+      }
     }
     for (const auto& [id, bucket] : configuration_.buckets) {
       const size_t replicas = std::min<size_t>(bucket.config.replication_n, fewest_replicas);
@@ -142,14 +149,31 @@ class HealthEvaluator {
     block_restart();
   }
 
+  // A site without any available member may be serving its own clients, and is checked separately.
   void check_quorums() {
+    const size_t problems = health_.problems.size();
+    for (SiteId site = 0; site < configuration_.sites.size(); ++site) {
+      const std::vector<NodeNumber> members = configuration_.site_members(site);
+      if (!members.empty() &&
+          (!configuration_.has_several_sites() ||
+           std::ranges::any_of(members, [this](NodeNumber node) { return is_available(node); })))
+        check_site_quorums(site);
+    }
+    if (health_.problems.size() == problems) check_redundancy();
+  }
+
+  void check_site_quorums(SiteId site) {
     std::vector<std::string> buckets;
     const uint32_t unavailable = count_unavailable_partitions(
-        configuration_, [this](NodeNumber node) { return writable_.contains(node); }, &buckets);
-    if (unavailable == 0) return check_redundancy();
+        configuration_, site, [this](NodeNumber node) { return writable_.contains(node); },
+        &buckets);
+    if (unavailable == 0) return;
     warn("replicas", "",
-         fmt::format("{} of {} partitions have too few available replicas for the quorums of {}.",
-                     unavailable, configuration_.partitions.size(), abbreviated_list(buckets)),
+         fmt::format(
+             "{} of {} partitions have too few available replicas{} for the quorums of {}.",
+             unavailable, configuration_.partitions.size(),
+             configuration_.has_several_sites() ? " in site " + configuration_.sites[site] : "",
+             abbreviated_list(buckets)),
          are_all_writable()
              ? "Add members, or use lower quorums. `vordb-cli bucket list` shows the quorums."
              : "Restore the members that are unavailable or out of disk space. Until then, only "
@@ -317,13 +341,57 @@ class HealthEvaluator {
          "Without a majority of the members, no node can be replaced, and buckets and users cannot "
          "be changed.",
          "Restore the missing members with their data. Only if their disks are lost permanently, "
-         "run `vordb-cli cluster force` on one survivor, after reading "
+         "run `vordb-cli cluster force --keep` with all survivors, after reading "
          "docs/operations/membership.md.");
+  }
+
+  void check_sites() {
+    if (!configuration_.has_several_sites()) return;
+    list_site_links();
+    for (const SiteLinkHealth& link : health_.site_links) {
+      if (!link.from.is_reachable) {
+        warn("replicas", "",
+             fmt::format("Site {} has not heard from site {} for {} s.", link.site, link.from.site,
+                         link.from.lag_ms / 1000),
+             "Check the network between them. Logs and tombstones grow until the site returns. If "
+             "it "
+             "is lost permanently, see docs/operations/sites.md.");
+      } else if (link.from.lag_ms > kMaxLagMs) {
+        warn("replicas", "",
+             fmt::format("Site {} is {} s behind site {}.", link.site, link.from.lag_ms / 1000,
+                         link.from.site),
+             "If the lag grows, the link carries less than the write rate. Also check the clocks.");
+      }
+    }
+    for (SiteId site = 0; site < configuration_.sites.size(); ++site) {
+      if (!cluster::has_acceptor_majority(configuration_, configuration_.site_members(site)))
+        continue;
+      warn(
+          "members", "",
+          fmt::format("Site {} holds a majority of the voting members. Without it, the other sites "
+                      "serve data, but cannot replace nodes or change buckets and users.",
+                      configuration_.sites[site]),
+          "Use three sites of similar size, or be ready to recover with `vordb-cli cluster force`; "
+          "see docs/operations/sites.md.");
+    }
+  }
+
+  void list_site_links() {
+    std::map<std::pair<std::string, std::string>, SiteLag> worst;
+    for (const MemberHealth& member : health_.members) {
+      if (!member.observation.report) continue;
+      for (const pb::SiteLagReport& lag : member.observation.report->sites()) {
+        const auto [known, is_new] = worst.try_emplace({member.member.site, lag.site()});
+        if (is_new || lag.lag_ms() > known->second.lag_ms)
+          known->second = {lag.site(), lag.reachable(), lag.lag_ms(), lag.round_trip_us()};
+      }
+    }
+    for (auto& [sites, lag] : worst) health_.site_links.push_back({sites.first, std::move(lag)});
   }
 
   void check_handoff() {
     const auto moving = std::ranges::count_if(configuration_.partitions, [](const Partition& p) {
-      return p.move_epoch != 0 || !p.draining_owners.empty();
+      return p.is_moving() || !p.draining_owners.empty();
     });
     const bool is_changing = std::ranges::any_of(health_.members, [](const MemberHealth& health) {
       return health.member.status == MemberStatus::kJoining ||
@@ -443,7 +511,7 @@ ClusterHealth evaluate_health(const HealthInput& input) {
   return HealthEvaluator(input).evaluate();
 }
 
-uint32_t count_unavailable_partitions(const Configuration& configuration,
+uint32_t count_unavailable_partitions(const Configuration& configuration, SiteId site,
                                       const std::function<bool(NodeNumber)>& is_available,
                                       std::vector<std::string>* buckets) {
   // By replication factor. Buckets are grouped because there can be thousands.
@@ -461,9 +529,10 @@ uint32_t count_unavailable_partitions(const Configuration& configuration,
     bool lacks_quorum = false;
     for (auto& [n, demand] : demands) {
       const PlacementId placement{n, uint16_t(partition)};
-      ptrdiff_t available = std::ranges::count_if(configuration.owners(placement), is_available);
+      ptrdiff_t available =
+          std::ranges::count_if(configuration.owners(placement, site), is_available);
       // During a move, a request needs a quorum of both owner sets (C13, C14).
-      if (const auto pending = configuration.next_owners(placement); !pending.empty())
+      if (const auto pending = configuration.next_owners(placement, site); !pending.empty())
         available = std::min(available, std::ranges::count_if(pending, is_available));
       demand.fewest_available = std::min(demand.fewest_available, available);
       lacks_quorum |= available < demand.quorum;

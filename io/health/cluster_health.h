@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/cluster/config/configuration.h"
+#include "core/shard/site_lag.h"
 #include "proto/node_report.pb.h"
 
 namespace vordb::io {
@@ -64,6 +65,12 @@ struct PartitionHealth {
   uint32_t available = 0;  // replicas on members that are reachable and serving
 };
 
+// How far `site` is behind another site, according to its member that is furthest behind.
+struct SiteLinkHealth {
+  std::string site;
+  SiteLag from;
+};
+
 struct ClusterHealth {
   std::string node_id;                  // the node that evaluated the rules
   bool has_left = false;                // that node has left the cluster, and so cannot assess it
@@ -76,13 +83,15 @@ struct ClusterHealth {
   std::vector<std::string> buckets_without_spare;
   std::vector<MemberHealth> members;
   std::vector<PartitionHealth> partitions;
+  std::vector<SiteLinkHealth> site_links;  // for the sites that have a reachable member
 };
 
 ClusterHealth evaluate_health(const HealthInput& input);
 
-// Returns the number of partitions in which the available members cannot meet the read or write
-// quorum of at least one bucket. The names of those buckets are appended to `buckets`, if given.
-uint32_t count_unavailable_partitions(const Configuration& configuration,
+// Returns the number of partitions in which the available members of `site` cannot meet the read or
+// write quorum of at least one bucket. The names of those buckets are appended to `buckets`, if
+// given.
+uint32_t count_unavailable_partitions(const Configuration& configuration, SiteId site,
                                       const std::function<bool(NodeNumber)>& is_available,
                                       std::vector<std::string>* buckets = nullptr);
 

@@ -84,10 +84,11 @@ TEST_CASE("health: only the partitions of the lost members are unavailable") {
   const auto all_but_n5 = [](NodeNumber node) { return node != 5; };
   const uint32_t owned = f.health().members[4].partitions;
   REQUIRE(owned < 16);
-  CHECK(count_unavailable_partitions(f.configuration, all_but_n5) == owned);
+  CHECK(count_unavailable_partitions(f.configuration, 0, all_but_n5) == owned);
   // A pending owner counts too.
-  for (Partition& partition : f.configuration.partitions) partition.next_owners = {1, 2, 5};
-  CHECK(count_unavailable_partitions(f.configuration, all_but_n5) == 16);
+  for (Partition& partition : f.configuration.partitions)
+    partition.sites[0].next_owners = {1, 2, 5};
+  CHECK(count_unavailable_partitions(f.configuration, 0, all_but_n5) == 16);
 }
 
 TEST_CASE("health: a restarted member has caught up once every lag is below its uptime") {

@@ -410,14 +410,18 @@ void HttpConnection::start_admin_call() {
     case AdminCall::kStatus:
       return admin.status(response_callback<NodeStatus>(as_http));
     case AdminCall::kReadiness:
-      return admin.status(response_callback<NodeStatus>(readiness_response));
+      return admin.status(
+          response_callback<NodeStatus>([max_lag_ms = routed.max_lag_ms](const NodeStatus& status) {
+            return readiness_response(status, max_lag_ms);
+          }));
     case AdminCall::kHealthProbe:
-      return admin.status(response_callback<NodeStatus>([](const NodeStatus& status) {
-        HttpResponse response = readiness_response(status);
-        response.body.clear();
-        response.allow = "GET";
-        return response;
-      }));
+      return admin.status(
+          response_callback<NodeStatus>([max_lag_ms = routed.max_lag_ms](const NodeStatus& status) {
+            HttpResponse response = readiness_response(status, max_lag_ms);
+            response.body.clear();
+            response.allow = "GET";
+            return response;
+          }));
     case AdminCall::kHealth:
       return admin.health(response_callback<ClusterHealth>(as_http));
     case AdminCall::kStaticFile:

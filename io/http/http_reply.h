@@ -34,6 +34,6 @@ HttpResponse to_http(const PlanInfo& plan);
 // A nonempty `action` is included in the response if the command succeeded.
 HttpResponse to_http(const AdminOutcome& outcome, const std::string& action);
 // The response to /readyz: 200 if the node is serving, otherwise 503 with the reason.
-HttpResponse readiness_response(const NodeStatus& status);
+HttpResponse readiness_response(const NodeStatus& status, uint64_t max_lag_ms = UINT64_MAX);
 
 }  // namespace vordb::io

@@ -17,6 +17,7 @@ OrderedJson member_json(const MemberHealth& health) {
       seen.is_in_other_cluster ? "other_cluster" : "unreachable";
   OrderedJson json = {{"node_id", health.member.node_id},
                       {"address", health.member.address},
+                      {"site", health.member.site},
                       {"zone", health.member.zone},
                       {"state", seen.report ? seen.report->state() : state_without_report},
                       {"partitions", health.partitions}};
@@ -48,6 +49,14 @@ HttpResponse to_http(const ClusterHealth& health) {
     if (!problem.node_id.empty()) problems.back()["node_id"] = problem.node_id;
   }
   for (const MemberHealth& member : health.members) members.push_back(member_json(member));
+  OrderedJson links = OrderedJson::array();
+  for (const SiteLinkHealth& link : health.site_links) {
+    links.push_back({{"site", link.site},
+                     {"from_site", link.from.site},
+                     {"reachable", link.from.is_reachable},
+                     {"lag_ms", link.from.lag_ms},
+                     {"round_trip_ms", link.from.round_trip_us / 1000}});
+  }
   std::vector<uint32_t> replicas, available;
   for (const PartitionHealth& partition : health.partitions) {
     replicas.push_back(partition.replicas);
@@ -62,6 +71,7 @@ HttpResponse to_http(const ClusterHealth& health) {
                              {"checks", std::move(checks)},
                              {"problems", std::move(problems)},
                              {"members", std::move(members)},
+                             {"site_links", std::move(links)},
                              {"replicas", replicas},
                              {"available_replicas", available}});
 }
@@ -87,6 +97,7 @@ HttpResponse to_http(const NodeStatus& status) {
   OrderedJson body = {{"status", status.state},
                       {"num_vnodes", status.num_vnodes},
                       {"node_id", status.node_id},
+                      {"site", status.site},
                       {"ring_version", status.ring_version},
                       {"alone", status.is_isolated}};
   if (status.redis_port != 0) body["redis_port"] = status.redis_port;
@@ -94,7 +105,16 @@ HttpResponse to_http(const NodeStatus& status) {
   return json_response(200, body);
 }
 
-HttpResponse readiness_response(const NodeStatus& status) {
+HttpResponse readiness_response(const NodeStatus& status, uint64_t max_lag_ms) {
+  // An unreachable site does not count, because every site must keep serving on its own.
+  for (const SiteLag& other : status.other_sites) {
+    if (!status.is_serving || !other.is_reachable || other.lag_ms <= max_lag_ms) continue;
+    return json_response(503, {{"ready", false},
+                               {"status", "lagging"},
+                               {"alone", false},
+                               {"reason", "this node is " + std::to_string(other.lag_ms / 1000) +
+                                              " s behind site " + other.site}});
+  }
   OrderedJson body = {
       {"ready", status.is_serving}, {"status", status.state}, {"alone", status.is_isolated}};
   if (!status.is_serving) body["reason"] = status.reason;
@@ -107,6 +127,7 @@ HttpResponse to_http(const MembersInfo& info) {
     list.push_back({{"node_id", member.node_id},
                     {"address", member.address},
                     {"status", member.status},
+                    {"site", member.site},
                     {"zone", member.zone},
                     {"partitions", member.partitions_owned},
                     {"connected", member.is_connected},

@@ -130,8 +130,8 @@ HttpRoute route_method(HttpRequest& request, ClientCodec& codec) {
 HttpRoute route_options(HttpRequest& request, ClientCodec& codec) {
   const std::vector<std::string>& path = request.target.segments;
   if (path.size() == 1 && (path[0].empty() || path[0] == "readyz")) {
-    HttpRoute routed;
-    routed.admin = AdminCall::kHealthProbe;
+    HttpRoute routed = route_readiness(request);
+    if (routed.admin) routed.admin = AdminCall::kHealthProbe;
     return routed;
   }
   HttpRoute routed = route_method(request, codec);

@@ -39,10 +39,11 @@ struct HttpRoute {
   std::optional<ClientRequest> data;  // the caller sets the client and user
   std::optional<AdminCall> admin;
 
-  std::string action;    // for admin calls: the path without its leading slash
-  ClusterChange change;  // for kChangeCluster
-  PlanRequest plan;      // for kPlanChange
-  HttpEcho echo;         // for data requests
+  std::string action;                // for admin calls: the path without its leading slash
+  ClusterChange change;              // for kChangeCluster
+  PlanRequest plan;                  // for kPlanChange
+  uint64_t max_lag_ms = UINT64_MAX;  // for kReadiness: the tolerated lag behind reachable sites
+  HttpEcho echo;                     // for data requests
   // Whether the request metrics count this request, under echo.operation. This can be true even if
   // the request was rejected.
   bool count_in_metrics = false;

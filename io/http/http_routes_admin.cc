@@ -3,6 +3,7 @@
 #include <boost/algorithm/hex.hpp>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "core/base/host_port.h"
 #include "io/access/secret_file.h"
 #include "io/http/http_routes_data.h"
@@ -49,19 +50,42 @@ HttpRoute route_join(HttpRequest& request) {
   return make_change_route(Kind::kJoin, *seed);
 }
 
-// Routes a membership change. node_id is required, except that leave and force default to this
-// node.
+// Reads the members to which a change applies: one of `node_id`, `site` and, for a force, `keep`.
+// Returns the problem, if any.
+std::optional<std::string> parse_subject(JsonFieldParser& fields, bool is_optional,
+                                         ClusterChange& change) {
+  const JsonFieldParser::Field* keep = fields.find("keep");
+  const int given =
+      (fields.find("node_id") != nullptr) + (fields.find("site") != nullptr) + (keep != nullptr);
+  if (given > 1) return "give only one of node_id, site and keep";
+  if (keep) {
+    if (change.kind != Kind::kForce || keep->kind != JsonFieldParser::Kind::kStringArray ||
+        keep->strings.empty())
+      return "keep applies only to force, and must be an array of member names";
+    change.survivors = keep->strings;
+  } else if (fields.find("site")) {
+    const std::string* site = string_field(fields, "site");
+    if (change.kind == Kind::kDown || change.kind == Kind::kReplace || !site || site->empty())
+      return "site applies only to leave, remove and force, and must be the name of a site";
+    change.site = *site;
+  } else if (given == 1 || !is_optional) {
+    const std::string* node = string_field(fields, "node_id");
+    if (!node || node->empty()) return "node_id must be the name of a member";
+    change.node = *node;
+  }
+  return std::nullopt;
+}
+
+// Routes a membership change. Leave and force apply to this node by default.
 HttpRoute route_change(Kind kind, HttpRequest& request) {
-  JsonFieldParser fields({"node_id", "accept_loss"});
-  const bool defaults_to_self = kind == Kind::kLeave || kind == Kind::kForceSingleNode;
+  JsonFieldParser fields({"node_id", "site", "keep", "accept_loss"});
+  const bool defaults_to_self = kind == Kind::kLeave || kind == Kind::kForce;
   if (!defaults_to_self || !request.body.empty()) {
     if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
   }
-  const std::string* node = string_field(fields, "node_id");
-  const bool optional = defaults_to_self && fields.find("node_id") == nullptr;
-  if (!optional && (!node || node->empty()))
-    return bad_request("node_id must be the name of a member");
-  HttpRoute routed = make_change_route(kind, node ? *node : "");
+  HttpRoute routed = make_change_route(kind, "");
+  if (const auto problem = parse_subject(fields, defaults_to_self, routed.change))
+    return bad_request(*problem);
   if (const JsonFieldParser::Field* accept = fields.find("accept_loss")) {
     if (accept->kind != JsonFieldParser::Kind::kBool)
       return bad_request("accept_loss must be true or false");
@@ -78,11 +102,11 @@ struct ChangeName {
 constexpr ChangeName kChangeNames[] = {
     {"join", Kind::kJoin, true},       {"leave", Kind::kLeave, true},
     {"down", Kind::kDown, false},      {"remove", Kind::kRemove, true},
-    {"replace", Kind::kReplace, true}, {"force", Kind::kForceSingleNode, true}};
+    {"replace", Kind::kReplace, true}, {"force", Kind::kForce, true}};
 
 // A dry run of a membership change: {"change": "join", "node_id": name, "zone": name}.
 HttpRoute route_plan(HttpRequest& request) {
-  JsonFieldParser fields({"change", "node_id", "zone"});
+  JsonFieldParser fields({"change", "node_id", "zone", "site", "keep"});
   if (const auto problem = fields.parse_strict(request.body)) return bad_request(*problem);
   const std::string* name = string_field(fields, "change");
   const std::string* node = string_field(fields, "node_id");
@@ -90,9 +114,21 @@ HttpRoute route_plan(HttpRequest& request) {
   if (fields.find("zone") && !zone) return bad_request("zone must be a string");
   for (const ChangeName& each : kChangeNames) {
     if (!name || *name != each.name || !each.moves_partitions) continue;
-    if (!node || node->empty()) return bad_request("node_id must be the name of a node");
+    ClusterChange change{each.kind, 0, ""};
+    if (each.kind != Kind::kJoin) {
+      if (const auto problem = parse_subject(fields, /*is_optional=*/false, change))
+        return bad_request(*problem);
+    } else if (!node || node->empty()) {
+      return bad_request("node_id must be the name of a node");
+    } else if (const std::string* site = string_field(fields, "site");
+               site || !fields.find("site")) {
+      change.node = *node;
+      change.site = site ? *site : "";
+    } else {
+      return bad_request("site must be a string");
+    }
     HttpRoute routed = make_admin_route(AdminCall::kPlanChange);
-    routed.plan = {each.kind, *node, zone ? *zone : ""};
+    routed.plan = {each.kind, change.node, zone ? *zone : "", change.site, change.survivors};
     return routed;
   }
   return bad_request("change must be join, leave, remove, replace or force");
@@ -172,6 +208,17 @@ constexpr AdminPath kAdminPaths[] = {
 
 }  // namespace
 
+HttpRoute route_readiness(const HttpRequest& request) {
+  HttpRoute routed = make_admin_route(AdminCall::kReadiness);
+  if (const std::string* text = request.target.parameter("max_lag_seconds")) {
+    uint32_t seconds = 0;
+    if (!absl::SimpleAtoi(*text, &seconds))
+      return bad_request("max_lag_seconds must be a non-negative integer");
+    routed.max_lag_ms = uint64_t{seconds} * 1000;
+  }
+  return routed;
+}
+
 // The switch has no default, so the compiler flags a new call that has no permission assigned.
 Permission required_permission(AdminCall call) {
   switch (call) {
@@ -221,8 +268,9 @@ HttpRoute route_admin(HttpRequest& request) {
   for (const AdminPath& each : kAdminPaths) {
     if (path.size() != (each.second == nullptr ? 1u : 2u) || path[0] != each.first) continue;
     if (each.second != nullptr && path[1] != each.second) continue;
-    return request.method == each.method ? make_admin_route(each.call)
-                                         : method_not_allowed(each.method);
+    if (request.method != each.method) return method_not_allowed(each.method);
+    return each.call == AdminCall::kReadiness ? route_readiness(request)
+                                              : make_admin_route(each.call);
   }
   if (path.size() == 3 && path[0] == "admin" && path[1] == "users") return route_users(request);
   if (path.size() != 2 || path[0] != "admin") return route_not_found();

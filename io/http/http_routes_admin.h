@@ -8,6 +8,9 @@ namespace vordb::io {
 // Routes any request that does not match a data route.
 HttpRoute route_admin(HttpRequest& request);
 
+// Routes /readyz, or rejects its parameters.
+HttpRoute route_readiness(const HttpRequest& request);
+
 // Immediate 404 and 405 responses. `allow` lists the methods that the route accepts.
 HttpRoute route_not_found();
 HttpRoute method_not_allowed(const std::string& allow);

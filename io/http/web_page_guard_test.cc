@@ -101,9 +101,7 @@ TEST_CASE("web pages: a rejected request has no effect, and the response names t
   CHECK(rebound.status == 403);
   CHECK(rebound.body.find("\"wrong_host\"") != std::string::npos);
   CHECK(rebound.body.find("allowed_hosts") != std::string::npos);
-  const auto forced = [&] {
-    return fixture.node.last_change.kind == ClusterChange::Kind::kForceSingleNode;
-  };
+  const auto forced = [&] { return fixture.node.last_change.kind == ClusterChange::Kind::kForce; };
   CHECK_FALSE(fixture.thread.evaluate<bool>(forced));
   CHECK(send_request("Host: db.example.com").status == 200);
   testing::RawClient head(fixture.port);

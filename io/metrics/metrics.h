@@ -13,6 +13,7 @@
 
 #include "core/api/client_api.h"
 #include "core/shard/shard_stats.h"
+#include "core/shard/site_lag.h"
 #include "io/metrics/log_telemetry.h"
 #include "io/net/backend.h"
 #include "io/net/latency_histogram.h"
@@ -92,6 +93,8 @@ struct NodeStats {
   uint64_t ring_version = 0;  // version of the cluster configuration
   uint64_t partitions_owned = 0;
   std::vector<PeerSample> other_members;
+  std::string site;
+  std::vector<SiteLag> other_sites;
   uint64_t moving_partitions = 0;
   uint64_t draining_partitions = 0;     // partitions whose former owners are still sending data
   uint64_t unavailable_partitions = 0;  // partitions that cannot meet some bucket's quorum

@@ -104,6 +104,11 @@ constexpr StatMetric kStatMetrics[] = {
      "Replication lag in seconds: the current time minus the time up to which all replicas have "
      "all writes, for the partition that is furthest behind; 0 if all have converged.",
      MetricType::Gauge, true, 1000},
+    {&ShardStats::ignored_future_messages, "vordb_ignored_future_messages_total",
+     "Replication messages from other sites that were ignored because their timestamps were too "
+     "far "
+     "ahead of this node's clock.",
+     MetricType::Counter},
     {&ShardStats::home_vnodes, "vordb_home_vnodes",
      "Partition replicas (vnodes) on this node that are homes, and so execute Redis commands.",
      MetricType::Gauge},
@@ -221,7 +226,8 @@ void append_other_members(const ShardStats& stats, const std::vector<PeerSample>
       family("vordb_peer_queue_bytes", "Bytes in the send queue for the peer.", MetricType::Gauge);
   MetricFamily shed =
       family("vordb_peer_queue_shed_total",
-             "Messages dropped because the send queue for the peer was full.", MetricType::Counter);
+             "Messages dropped because the send queue for the peer was full or over a second old.",
+             MetricType::Counter);
   for (const PeerSample& other : others) {
     const auto label = [&] { return std::vector<ClientMetric::Label>{{"peer", other.node_id}}; };
     const auto found = stats.peers.find(other.node);
@@ -234,6 +240,29 @@ void append_other_members(const ShardStats& stats, const std::vector<PeerSample>
   }
   for (MetricFamily* result : {&up, &dots, &ahead, &queued, &shed})
     families->push_back(std::move(*result));
+}
+
+void append_site_families(const NodeStats& node, std::vector<MetricFamily>* families) {
+  MetricFamily up =
+      family("vordb_site_up", "1 if this node hears from a member of the other site, otherwise 0.",
+             MetricType::Gauge);
+  MetricFamily lag = family(
+      "vordb_site_lag_seconds",
+      "This node has all writes that the other site had this many seconds ago; 0 if it keeps "
+      "up. For an unreachable site, the time since its last message.",
+      MetricType::Gauge);
+  MetricFamily round_trip = family(
+      "vordb_site_round_trip_seconds",
+      "Shortest recent round-trip time to the other site; 0 if it is below 10 ms or unknown.",
+      MetricType::Gauge);
+  for (const SiteLag& other : node.other_sites) {
+    const std::vector<ClientMetric::Label> labels = {{"site", node.site},
+                                                     {"from_site", other.site}};
+    add(up, labels, other.is_reachable);
+    add(lag, labels, double(other.lag_ms) / 1000);
+    add(round_trip, labels, double(other.round_trip_us) / 1e6);
+  }
+  for (MetricFamily* result : {&up, &lag, &round_trip}) families->push_back(std::move(*result));
 }
 
 void append_disk_families(const DiskBacklog& disk, const StoreStats& store,
@@ -308,6 +337,7 @@ ShardStats sum_stats(const std::vector<ShardSample>& samples) {
     for (const auto& [node, peer] : sample.stats.peers) {
       PeerStats& into = sum.peers[node];
       into.unacknowledged_dots += peer.unacknowledged_dots;
+      into.lag_ms = std::max(into.lag_ms, peer.lag_ms);
       if (peer.clock_ahead_ms) into.clock_ahead_ms = peer.clock_ahead_ms;
     }
     for (const StatMetric& row : kStatMetrics) {
@@ -436,6 +466,7 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
   families->push_back(std::move(rejected));
   families->push_back(convergence_lags(stats.convergence));
   if (node.peers) append_peer_families(*node.peers, families);
+  append_site_families(node, families);
   append_telemetry_families(samples, families);
 }
 

@@ -46,7 +46,9 @@ bool contains_node(const std::vector<NodeNumber>& nodes, NodeNumber node) {
 uint32_t partitions_of(const Configuration& configuration, NodeNumber node) {
   return uint32_t(std::count_if(
       configuration.partitions.begin(), configuration.partitions.end(),
-      [node](const Partition& partition) { return contains_node(partition.owners, node); }));
+      [node, site = configuration.site_of(node)](const Partition& partition) {
+        return site < partition.sites.size() && contains_node(partition.sites[site].owners, node);
+      }));
 }
 
 ClientError change_timeout_error() {
@@ -122,7 +124,8 @@ NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
   const Member* own = local_member(*configuration);
   if (own) stats.partitions_owned = partitions_of(*configuration, own->node);
   std::set<NodeNumber> available;
-  stats.is_ready = build_status(samples).is_serving;
+  const NodeStatus status = build_status(samples);
+  stats.is_ready = status.is_serving;
   if (own && stats.is_ready) available.insert(own->node);
   for (const Member* member : other_members(*configuration)) {
     const LinkStats link = peers_.stats(member->address);
@@ -131,8 +134,11 @@ NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
                                    link.queue_full_drops});
     if (is_reachable(*member, samples.front().stats)) available.insert(member->node);
   }
-  stats.unavailable_partitions = count_unavailable_partitions(
-      *configuration, [&](NodeNumber node) { return available.contains(node); });
+  stats.unavailable_partitions =
+      count_unavailable_partitions(*configuration, configuration->site_of(shards_.front()->node()),
+                                   [&](NodeNumber node) { return available.contains(node); });
+  stats.site = options_.site;
+  stats.other_sites = status.other_sites;
   stats.version = process_.version;
   const HandoffInfo handoff = build_handoff_info(*configuration);
   stats.moving_partitions = handoff.moves.size();
@@ -150,6 +156,7 @@ NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
 NodeStatus AdminService::membership_status(const Configuration& configuration) const {
   NodeStatus status;
   status.node_id = options_.node_id;
+  status.site = options_.site;
   status.redis_port = process_.redis_port;
   status.missing_protections = process_.missing_protections;
   status.ring_version = configuration.epoch;
@@ -182,6 +189,10 @@ std::string AdminService::not_serving_reason(const std::string& state,
     return names.empty() ? "contacting the other members"
                          : "waiting for other members to acknowledge this node's startup: " + names;
   }
+  if (state == "site_incomplete")
+    return "site " + options_.site +
+           " is joining or leaving the cluster, and lacks replicas; see `vordb-cli cluster "
+           "handoff`";
   if (state == "founding") return "waiting for the other nodes in initial_members";
   if (state == "quarantined")
     return "this node's logical clock (HLC) is too far ahead of the other members; see its log for "
@@ -217,6 +228,13 @@ NodeStatus AdminService::build_status(const std::vector<ShardSample>& samples) c
     if (is_waiting_to_serve(service) || has_no_vnodes(service)) status.is_serving = false;
   }
   const ShardStats& first = samples.front().stats;
+  if (status.is_serving && !first.has_site_replicas) {
+    status.state = "site_incomplete";
+    status.is_serving = false;
+  }
+  if (configuration->has_several_sites())
+    status.other_sites =
+        site_lags(*configuration, shards_.front()->node(), first, sum_stats(samples).peers);
   if (first.disk.is_stalled()) {
     status.state = "disk_stalled";
     status.is_serving = false;
@@ -249,6 +267,13 @@ pb::NodeReport AdminService::build_report(const std::vector<ShardSample>& sample
     if (!is_reachable(*member, first)) report.add_unreachable_members(member->node_id);
   }
 
+  for (const SiteLag& lag : status.other_sites) {
+    pb::SiteLagReport* out = report.add_sites();
+    out->set_site(lag.site);
+    out->set_reachable(lag.is_reachable);
+    out->set_lag_ms(lag.lag_ms);
+    out->set_round_trip_us(lag.round_trip_us);
+  }
   const ShardStats stats = sum_stats(samples);
   report.set_replication_lag_ms(stats.stable_lag_ms);
   report.set_catching_up_vnodes(stats.catching_up_vnodes);
@@ -350,6 +375,7 @@ void AdminService::members(AdminCallback<MembersInfo> done) {
       MemberInfo info;
       info.node_id = member.node_id;
       info.address = member.address;
+      info.site = member.site;
       info.zone = member.zone;
       info.status = to_string(member.status);
       info.node = member.node;
@@ -374,9 +400,14 @@ void AdminService::ring(AdminCallback<RingInfo> done) {
     const Member* own = local_member(configuration);
     if (own) ring.partitions_owned = partitions_of(configuration, own->node);
     for (const Partition& partition : configuration.partitions) {
-      ring.partitions.push_back({partition.partition_version,
-                                 names_of(configuration, partition.owners),
-                                 names_of(configuration, partition.next_owners)});
+      std::vector<NodeNumber> owners, next_owners;
+      for (const SitePartition& site : partition.sites) {
+        owners.insert(owners.end(), site.owners.begin(), site.owners.end());
+        if (partition.is_moving())
+          next_owners.insert(next_owners.end(), site.target().begin(), site.target().end());
+      }
+      ring.partitions.push_back({partition.partition_version, names_of(configuration, owners),
+                                 names_of(configuration, next_owners)});
     }
     done(std::move(ring));
   });
@@ -391,10 +422,11 @@ HandoffInfo AdminService::build_handoff_info(const Configuration& configuration)
     info.draining_partitions += partition.draining_owners.empty() ? 0 : 1;
     info.local_draining_partitions +=
         own && contains_node(partition.draining_owners, own->node) ? 1 : 0;
-    if (partition.move_epoch == 0) continue;
-    info.moves.push_back({uint32_t(p), partition.move_epoch,
-                          names_of(configuration, partition.owners),
-                          names_of(configuration, partition.next_owners)});
+    for (const SitePartition& site : partition.sites) {
+      if (site.move_epoch == 0) continue;
+      info.moves.push_back({uint32_t(p), site.move_epoch, names_of(configuration, site.owners),
+                            names_of(configuration, site.next_owners)});
+    }
   }
   return info;
 }
@@ -448,7 +480,8 @@ void AdminService::change_cluster(ClusterChange change, AdminCallback<AdminOutco
       });
     };
   }
-  if (change.node.empty()) change.node = options_.node_id;
+  if (change.node.empty() && change.site.empty() && change.survivors.empty())
+    change.node = options_.node_id;
   shards_.front()->post([this, change = std::move(change), done = std::move(done)]() mutable {
     submit_change(std::move(change), std::move(done));
   });
@@ -497,7 +530,9 @@ void AdminService::submit_change(ClusterChange change, AdminCallback<AdminOutcom
   if (change.kind != ClusterChange::Kind::kJoin && change.kind != ClusterChange::Kind::kDown &&
       change.kind != ClusterChange::Kind::kUser)
     pending.warnings =
-        plan_change(*shards_.front()->configuration(), {change.kind, change.node, ""}, {}).warnings;
+        plan_change(*shards_.front()->configuration(),
+                    {change.kind, change.node, "", change.site, change.survivors}, {})
+            .warnings;
   if (change.kind != ClusterChange::Kind::kLeave) {
     pending.timeout_timer = std::make_unique<boost::asio::steady_timer>(shards_.front()->loop());
     pending.timeout_timer->expires_after(kChangeTimeout);

@@ -22,43 +22,87 @@ ClientError to_error(const absl::Status& status) {
   return {code, Outcome::kRejected, std::string(status.message()), ""};
 }
 
-std::pair<const char*, cluster::PlannedChange> planned_change(Kind kind) {
-  using cluster::PlannedChange;
-  if (kind == Kind::kJoin) return {"join", PlannedChange::kJoin};
-  if (kind == Kind::kLeave) return {"leave", PlannedChange::kLeave};
-  if (kind == Kind::kReplace) return {"replace", PlannedChange::kReplace};
-  if (kind == Kind::kRemove) return {"remove", PlannedChange::kRemove};
-  return {"force", PlannedChange::kForce};
+const char* change_name(Kind kind) {
+  if (kind == Kind::kJoin) return "join";
+  if (kind == Kind::kLeave) return "leave";
+  if (kind == Kind::kReplace) return "replace";
+  return kind == Kind::kRemove ? "remove" : "force";
 }
 
-// Counts the partitions of which `node` lacks the keys of at least one bucket.
-uint32_t count_missing_partitions(const Configuration& configuration, NodeNumber node) {
+// The members that the request names. For a force, these are the survivors.
+std::vector<NodeNumber> named_members(const Configuration& configuration,
+                                      const PlanRequest& request) {
+  if (request.change != Kind::kJoin && !request.site.empty())
+    return configuration.site_members(configuration.site_named(request.site));
+  std::vector<NodeNumber> nodes;
+  for (const std::string& name :
+       request.survivors.empty() ? std::vector{request.node_id} : request.survivors) {
+    const Member* member = cluster::member_by_id(configuration, name);
+    if (!member) return {};
+    nodes.push_back(member->node);
+  }
+  return nodes;
+}
+
+std::string subject_name(const PlanRequest& request) {
+  if (!request.survivors.empty()) return fmt::format("{}", fmt::join(request.survivors, ", "));
+  return request.node_id.empty() ? "site " + request.site : request.node_id;
+}
+
+absl::StatusOr<cluster::Plan> make_plan(const Configuration& configuration,
+                                        const PlanRequest& request) {
+  using cluster::PlannedChange;
+  if (request.change == Kind::kForce) {
+    const std::vector<NodeNumber> survivors = named_members(configuration, request);
+    if (survivors.empty()) return absl::NotFoundError("no such member or site");
+    return cluster::effects_of_change(
+        configuration,
+        cluster::force_members(configuration, survivors, {}, configuration.cluster_id));
+  }
+  const PlannedChange change = request.change == Kind::kJoin      ? PlannedChange::kJoin
+                               : request.change == Kind::kLeave   ? PlannedChange::kLeave
+                               : request.change == Kind::kReplace ? PlannedChange::kReplace
+                                                                  : PlannedChange::kRemove;
+  return cluster::plan(configuration, change, request.node_id, request.zone,
+                       request.site.empty() ? kDefaultSite : request.site);
+}
+
+// Counts the partitions of which `nodes` lack the keys of at least one bucket.
+uint32_t count_missing_partitions(const Configuration& configuration,
+                                  const std::vector<NodeNumber>& nodes) {
   uint8_t fewest_replicas = kMaxReplication;
   for (const auto& [id, bucket] : configuration.buckets)
     fewest_replicas = std::min(fewest_replicas, bucket.config.replication_n);
   uint32_t missing = 0;
-  for (uint32_t p = 0; p < configuration.ring_size; ++p)
-    missing += std::ranges::count(configuration.owners({fewest_replicas, uint16_t(p)}), node) == 0;
+  for (uint32_t p = 0; p < configuration.ring_size; ++p) {
+    missing += std::ranges::none_of(nodes, [&](NodeNumber node) {
+      return contains(
+          configuration.owners({fewest_replicas, uint16_t(p)}, configuration.site_of(node)), node);
+    });
+  }
   return missing;
 }
 
 std::vector<std::string> describe_losses(const Configuration& configuration,
                                          const PlanRequest& request, const cluster::Plan& plan) {
-  const Member* member = cluster::member_by_id(configuration, request.node_id);
-  if (!member) return {};
-  const std::string& name = member->node_id;
+  const std::vector<NodeNumber> nodes = named_members(configuration, request);
+  if (nodes.empty()) return {};
+  const std::string name = subject_name(request);
   std::vector<std::string> losses;
-  if (request.change == Kind::kForceSingleNode) {
-    if (configuration.has_other_members(member->node))
+  if (request.change == Kind::kForce) {
+    if (configuration.has_other_members(nodes[0]))
       losses.push_back(fmt::format("Writes that have not reached {} are lost.", name));
-    if (const uint32_t missing = count_missing_partitions(configuration, member->node))
+    if (const uint32_t missing = count_missing_partitions(configuration, nodes))
       losses.push_back(
           fmt::format("Keys in {} of {} partitions are lost, because they have no replica on {}.",
                       missing, configuration.ring_size, name));
   } else if (request.change != Kind::kLeave) {
-    losses.push_back(fmt::format(
-        "Writes that have reached only the {}member {} are lost, even if they were acknowledged.",
-        request.change == Kind::kJoin ? "existing " : "", name));
+    losses.push_back(
+        fmt::format("Writes that have reached only {}{} are lost, even if they were acknowledged.",
+                    request.change == Kind::kJoin ? "the existing member "
+                    : request.node_id.empty()     ? ""
+                                                  : "the member ",
+                    name));
     if (plan.needs_accept_loss)
       losses.emplace_back(
           "So few replicas remain that writes acknowledged by a quorum may be lost too.");
@@ -76,8 +120,8 @@ std::vector<std::string> describe_losses(const Configuration& configuration,
 std::vector<std::string> describe_obstacles(const Configuration& configuration,
                                             const PlanRequest& request, const cluster::Plan& plan,
                                             const std::vector<NodeNumber>& unresponsive_members) {
-  const Member* member = cluster::member_by_id(configuration, request.node_id);
-  if (!member) return {};
+  const std::vector<NodeNumber> nodes = named_members(configuration, request);
+  if (nodes.empty()) return {};
   std::vector<NodeNumber> live;
   std::vector<std::string> missing, obstacles;
   for (const Member& other : configuration.members) {
@@ -88,15 +132,19 @@ std::vector<std::string> describe_obstacles(const Configuration& configuration,
       missing.push_back(other.node_id);
     }
   }
-  if (request.change == Kind::kForceSingleNode) {
+  if (request.change == Kind::kForce) {
     if (live.size() > 1 && cluster::has_acceptor_majority(configuration, live))
       obstacles.emplace_back("The cluster has not lost its majority.");
   } else if (request.change == Kind::kLeave) {
     if (!missing.empty())
       obstacles.push_back(
           fmt::format("These members do not respond: {}.", fmt::join(missing, ", ")));
-  } else if (std::ranges::count(live, member->node) != 0) {
-    obstacles.push_back(fmt::format("{} is a running member.", member->node_id));
+  } else {
+    for (const NodeNumber node : nodes) {
+      if (contains(live, node))
+        obstacles.push_back(
+            fmt::format("{} is a running member.", configuration.member(node)->node_id));
+    }
   }
   if (plan.needs_accept_loss)
     obstacles.emplace_back("The change needs accept_loss (--accept-loss).");
@@ -114,11 +162,10 @@ uint32_t count_new_owners(const cluster::PlannedMove& move) {
 
 PlanInfo plan_change(const Configuration& configuration, const PlanRequest& request,
                      const std::vector<NodeNumber>& unresponsive_members) {
-  const auto [name, change] = planned_change(request.change);
   PlanInfo plan;
-  plan.change = name;
-  plan.node_id = request.node_id;
-  const auto planned = cluster::plan(configuration, change, request.node_id, request.zone);
+  plan.change = change_name(request.change);
+  plan.node_id = subject_name(request);
+  const auto planned = make_plan(configuration, request);
   if (!planned.ok()) {
     plan.error = to_error(planned.status());
     return plan;
@@ -135,7 +182,7 @@ PlanInfo plan_change(const Configuration& configuration, const PlanRequest& requ
   }
   for (auto& [node, load] : loads) load.partitions_after = load.partitions_before;
   for (const cluster::PlannedMove& move : planned->moves) {
-    if (request.change != Kind::kForceSingleNode) plan.replicas_moved += count_new_owners(move);
+    if (request.change != Kind::kForce) plan.replicas_moved += count_new_owners(move);
     for (const NodeNumber node : move.from) --loads[node].partitions_after;
     for (const NodeNumber node : move.to) ++loads[node].partitions_after;
   }

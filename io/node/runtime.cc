@@ -182,6 +182,7 @@ void Runtime::Impl::make_shards() {
   admin_service.attach(std::move(loops), *store, recordings.get());
   peer_shared->report_source = [this](auto done) { admin_service.report(std::move(done)); };
   peer_shared->on_link_change = [this](const std::string& address, bool is_open, uint64_t id) {
+    if (is_open) peers.reconnect_data_link(address);
     shards.front()->deliver(
         {Envelope{ActorId{ActorKind::kMembership, 0, {}}, LinkChanged{address, is_open, id}}});
   };

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/wire/traffic_class.h"
 #include "io/peer/peer_frames.h"
 #include "io/peer/peer_link_pool.h"
 #include "proto/peer.pb.h"
@@ -11,6 +12,8 @@ namespace {
 
 // A peer's buffer is flushed before the end of the turn once it reaches this size.
 constexpr size_t kPeerFlushBytes = 256u << 10;
+// Smaller for a link that may be slow, because urgent messages wait for the current chunk.
+constexpr size_t kDistantFlushBytes = 16u << 10;
 // The limit on cached non-member addresses.
 constexpr size_t kMaxNonMembers = 64;
 
@@ -24,9 +27,11 @@ void ShardNetwork::send_all(std::span<const NodeNumber> to, const pb::PeerMessag
   if (!routes_.peers) return;
   encode(message);
   for (const NodeNumber node : to) {
-    const auto found = members_.find(node);
-    if (found != members_.end()) {
-      append_encoded(found->second);
+    const auto distant = distant_members_.find(node);
+    if (distant != distant_members_.end() && !message.has_cluster_message()) {
+      append_encoded(distant->second, message);
+    } else if (const auto found = members_.find(node); found != members_.end()) {
+      append_encoded(found->second, message);
     } else {
       ++routes_.peers->shared().counters.dropped_unreachable;
     }
@@ -45,7 +50,7 @@ void ShardNetwork::send_to(std::string_view address, const pb::PeerMessage& mess
     found->second.address = std::string(address);
   }
   encode(message);
-  append_encoded(found->second);
+  append_encoded(found->second, message);
 }
 
 void ShardNetwork::encode(const pb::PeerMessage& message) {
@@ -54,19 +59,27 @@ void ShardNetwork::encode(const pb::PeerMessage& message) {
   append_message(message, &encoded_message_, routes_.peers->shared().options.max_message_bytes);
 }
 
-void ShardNetwork::append_encoded(Peer& peer) {
-  if (!peer.link) peer.link = routes_.peers->link(peer.address);
+void ShardNetwork::append_encoded(Peer& peer, const pb::PeerMessage& message) {
+  if (!peer.link)
+    peer.link = routes_.peers->link(
+        peer.address, peer.is_distant_data ? LinkRole::kDistantData : LinkRole::kPrimary);
   if (!peer.link) return;
+  const Congestion congestion = peer.link->congestion();
+  const TrafficClass traffic =
+      congestion == Congestion::kNone ? TrafficClass::kTransfer : traffic_class(message);
   if (encoded_message_.empty() ||
+      (congestion == Congestion::kOverdue && traffic == TrafficClass::kRepairable) ||
       !peer.link->has_capacity(peer.payload.size() + encoded_message_.size())) {
     ++routes_.peers->shared().counters.dropped_queue_full;
     peer.link->record_queue_full_drop();
     return;
   }
+  if (traffic == TrafficClass::kMembership || traffic == TrafficClass::kAwaited)
+    return peer.link->send(peer.node, encoded_message_, 1, /*is_urgent=*/true);
   if (peer.messages == 0) peers_to_flush_.push_back(&peer);
   peer.payload += encoded_message_;
   ++peer.messages;
-  if (peer.payload.size() >= kPeerFlushBytes) {
+  if (peer.payload.size() >= (peer.is_distant_data ? kDistantFlushBytes : kPeerFlushBytes)) {
     flush_peer(peer);
     std::erase(peers_to_flush_, &peer);
   }
@@ -80,9 +93,13 @@ void ShardNetwork::set_peers(const PeerDirectory& peers) {
   if (!routes_.peers) return;
   flush();
   members_.clear();
+  distant_members_.clear();
   for (const auto& [node, address] : peers.addresses) {
     members_[node].address = address;
     members_[node].node = node;
+    if (!contains(peers.distant_nodes, node)) continue;
+    distant_members_[node] = members_[node];
+    distant_members_[node].is_distant_data = true;
   }
   PeerIdentity identity = routes_.peers->shared().identity();
   identity.cluster = peers.cluster;

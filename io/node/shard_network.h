@@ -54,19 +54,21 @@ class ShardNetwork final : public Network {
   struct Peer {
     std::string address;
     NodeNumber node = 0;
-    PeerLink* link = nullptr;  // created on first use
+    bool is_distant_data = false;  // see LinkRole
+    PeerLink* link = nullptr;      // created on first use
     std::string payload;
     uint32_t messages = 0;
   };
 
   void encode(const pb::PeerMessage& message);
-  void append_encoded(Peer& peer);
+  void append_encoded(Peer& peer, const pb::PeerMessage& message);
   void flush_peer(Peer& peer);
 
   Routes routes_;
   std::vector<std::vector<Envelope>> outboxes_;  // indexed by destination shard
   bool has_local_messages_ = false;
   std::map<NodeNumber, Peer> members_;
+  std::map<NodeNumber, Peer> distant_members_;  // their buffers for everything but membership
   std::map<std::string, Peer, std::less<>> non_members_;  // keyed by address
   std::vector<Peer*> peers_to_flush_;
   std::string encoded_message_;  // length-prefixed; empty if it is too large

@@ -13,6 +13,12 @@ namespace vordb::io {
 namespace {
 
 constexpr uint32_t kMagic = 0x56444250;  // "VDBP"
+constexpr uint32_t kCompressedBit = 1u << 31;
+
+// The seed makes the checksum cover the header.
+uint64_t batch_seed(NodeNumber to, bool is_compressed) {
+  return uint64_t{is_compressed} << 32 | to;
+}
 
 std::string header(NodeNumber to, uint32_t bytes, uint64_t hash) {
   std::string out;
@@ -39,17 +45,19 @@ bool append_message(const google::protobuf::MessageLite& message, std::string* p
   return true;
 }
 
-std::string batch_header(NodeNumber to, const std::vector<std::string>& chunks) {
+std::string batch_header(NodeNumber to, const std::vector<std::string>& chunks,
+                         bool is_compressed) {
   XXH3_state_t hash;
   // Otherwise the reset may mistake stale stack contents for a secret derived from this seed.
   XXH3_INITSTATE(&hash);
-  XXH3_64bits_reset_withSeed(&hash, to);
+  XXH3_64bits_reset_withSeed(&hash, batch_seed(to, is_compressed));
   size_t bytes = 0;
   for (const std::string& chunk : chunks) {
     XXH3_64bits_update(&hash, chunk.data(), chunk.size());
     bytes += chunk.size();
   }
-  return header(to, uint32_t(bytes), XXH3_64bits_digest(&hash));
+  return header(to, uint32_t(bytes) | (is_compressed ? kCompressedBit : 0),
+                XXH3_64bits_digest(&hash));
 }
 
 std::string single_batch(NodeNumber to, const google::protobuf::MessageLite& message) {
@@ -73,7 +81,9 @@ BatchParseResult read_batch(std::string_view bytes, size_t max_payload_bytes, Pe
     return BatchParseResult::kInvalid;
   }
   if (bytes.size() < kPeerHeaderBytes) return BatchParseResult::kIncomplete;
-  const uint32_t length = read_big_endian<uint32_t>(bytes.substr(4));
+  const uint32_t length_field = read_big_endian<uint32_t>(bytes.substr(4));
+  const uint32_t length = length_field & ~kCompressedBit;
+  batch->is_compressed = length != length_field;
   if (length > max_payload_bytes) {
     *error = "batch exceeds the size limit";
     return BatchParseResult::kInvalid;
@@ -82,7 +92,8 @@ BatchParseResult read_batch(std::string_view bytes, size_t max_payload_bytes, Pe
   if (bytes.size() < *batch_bytes) return BatchParseResult::kIncomplete;
   batch->to = read_big_endian<uint32_t>(bytes.substr(8));
   batch->payload = bytes.substr(kPeerHeaderBytes, length);
-  const uint64_t hash = XXH3_64bits_withSeed(batch->payload.data(), length, batch->to);
+  const uint64_t hash = XXH3_64bits_withSeed(batch->payload.data(), length,
+                                             batch_seed(batch->to, batch->is_compressed));
   if (hash == read_big_endian<uint64_t>(bytes.substr(12))) return BatchParseResult::kBatch;
   *error = "batch checksum mismatch";
   return BatchParseResult::kInvalid;

@@ -3,6 +3,8 @@
 // the destination member's number (or 0) and an XXH3-64 checksum of the payload. An empty batch is
 // a keepalive ping or its response.
 //
+// The highest bit of the length marks a compressed payload (stream_compression.h).
+//
 // The first batch in each direction is the handshake: a PeerHello, and a PeerWelcome in response.
 //
 // An empty batch addressed to kReportRequest requests the peer's health report. The response is a
@@ -26,8 +28,8 @@ namespace vordb::io {
 inline constexpr size_t kPeerHeaderBytes = 20;
 
 // The range of protocol versions that this binary supports.
-inline constexpr uint32_t kMinPeerVersion = 4;
-inline constexpr uint32_t kMaxPeerVersion = 4;
+inline constexpr uint32_t kMinPeerVersion = 5;
+inline constexpr uint32_t kMaxPeerVersion = 5;
 
 inline constexpr NodeNumber kReportRequest = UINT32_MAX;  // not a member number
 
@@ -37,7 +39,8 @@ bool append_message(const google::protobuf::MessageLite& message, std::string* p
                     size_t max_bytes = SIZE_MAX);
 
 // Returns the header of the batch whose payload is the concatenation of `chunks`.
-std::string batch_header(NodeNumber to, const std::vector<std::string>& chunks);
+std::string batch_header(NodeNumber to, const std::vector<std::string>& chunks,
+                         bool is_compressed = false);
 
 // Returns a complete batch that contains one message.
 std::string single_batch(NodeNumber to, const google::protobuf::MessageLite& message);
@@ -46,6 +49,7 @@ std::string empty_batch(NodeNumber to = 0);
 struct PeerBatch {
   NodeNumber to = 0;
   std::string_view payload;
+  bool is_compressed = false;
 };
 
 enum class BatchParseResult : uint8_t { kIncomplete, kBatch, kInvalid };

@@ -20,6 +20,11 @@ namespace {
 // Limits on the data that one write takes from the queue.
 constexpr size_t kWriteBytes = 1u << 20;
 constexpr size_t kWriteChunks = 64;
+// An urgent message cannot overtake the current write, nor the data in the kernel. On a link that
+// may be slow, both are therefore kept small: writes adapt to take about this long.
+constexpr uint64_t kDistantWriteUs = 25'000;
+constexpr size_t kMinWriteBytes = 8u << 10;
+constexpr int kDistantUnsentBytes = 16 << 10;
 // A peer responds only with handshakes, pings and reports, which are small.
 constexpr size_t kMaxPeerResponseBytes = 64u << 10;
 
@@ -33,11 +38,12 @@ uint64_t jittered(uint64_t ms) {
 }  // namespace
 
 PeerLink::PeerLink(boost::asio::io_context& loop, std::string address,
-                   std::shared_ptr<SharedPeerState> shared)
+                   std::shared_ptr<SharedPeerState> shared, LinkRole role)
     : loop_(loop),
       address_(std::move(address)),
       target_(parse_address(address_)),
       shared_(std::move(shared)),
+      role_(role),
       socket_(loop),
       timer_(loop),
       retry_ms_(shared_->options.retry_ms) {}
@@ -51,20 +57,24 @@ bool PeerLink::has_capacity(size_t bytes) const {
   return queued_bytes_.load(std::memory_order_relaxed) + bytes <= limit;
 }
 
-void PeerLink::send(NodeNumber to, std::string payload, uint32_t message_count) {
+void PeerLink::send(NodeNumber to, std::string payload, uint32_t message_count, bool is_urgent) {
   queued_bytes_ += payload.size();
-  boost::asio::dispatch(loop_, [self = shared_from_this(),
-                                chunk = Chunk{to, message_count, std::move(payload)}]() mutable {
-    self->enqueue(std::move(chunk));
-  });
+  boost::asio::dispatch(
+      loop_, [self = shared_from_this(),
+              chunk = Chunk{to, message_count, std::move(payload), is_urgent}]() mutable {
+        self->enqueue(std::move(chunk));
+      });
 }
 
 void PeerLink::enqueue(Chunk chunk) {
   // Messages to an address instead of a member are periodic, and the node may have just started.
   // They skip the backoff.
   const bool to_any_node = chunk.to == 0;
-  queue_.push_back(std::move(chunk));
+  chunk.queued_us = steady_us();
+  const size_t position = chunk.is_urgent ? urgent_count_++ : queue_.size();
+  queue_.insert(queue_.begin() + ptrdiff_t(position), std::move(chunk));
   if (state_ == State::kStopped) return drop_queue();
+  update_congestion();
   if (state_ == State::kIdle || (state_ == State::kBackoff && to_any_node)) connect();
   if (state_ == State::kOpen) write();
 }
@@ -202,6 +212,12 @@ void PeerLink::start_handshake() {
   state_ = State::kHandshaking;
   Error ignored;
   socket_.transport().set_option(tcp::no_delay(true), ignored);
+  write_limit_ = kWriteBytes;
+  if (role_ == LinkRole::kDistantData) {
+    socket_.limit_unsent_bytes(kDistantUnsentBytes);
+    compressor_.emplace();
+    write_limit_ = kMinWriteBytes;
+  }
   if (!std::exchange(try_plaintext_, false)) shared_->security.encrypt(socket_, TlsRole::kClient);
   pb::PeerHello hello;
   shared_->fill_hello(&hello);
@@ -296,8 +312,10 @@ bool PeerLink::handle_batch(std::string_view payload) {
   last_used_us_ = last_received_us_;
   ++shared_->counters.connections_opened;
   peer_hello_ = std::move(*welcome.mutable_responder());
-  shared_->logger->info("connected to peer {} at {}", peer_name(peer_hello_), address_);
-  if (shared_->on_link_change) shared_->on_link_change(address_, true, peer_hello_.start_id());
+  if (role_ == LinkRole::kPrimary) {
+    shared_->logger->info("connected to peer {} at {}", peer_name(peer_hello_), address_);
+    if (shared_->on_link_change) shared_->on_link_change(address_, true, peer_hello_.start_id());
+  }
   schedule_keepalive();
   write();
   notify_waiters(&peer_hello_, "");
@@ -326,6 +344,35 @@ void PeerLink::drop_member_messages() {
     if (chunk.to != 0) count_dropped(chunk);
     return chunk.to != 0;
   });
+  urgent_count_ = size_t(std::ranges::count_if(queue_, &Chunk::is_urgent));
+}
+
+void PeerLink::update_congestion() {
+  uint64_t oldest_us = is_writing_ ? writing_queued_us_ : 0;
+  if (oldest_us == 0 && queue_.size() > urgent_count_) oldest_us = queue_[urgent_count_].queued_us;
+  const uint64_t age_us = oldest_us == 0 ? 0 : steady_us() - oldest_us;
+  congestion_.store(next_congestion(congestion(), age_us), std::memory_order_relaxed);
+}
+
+NodeNumber PeerLink::take_batch() {
+  const NodeNumber to = queue_.front().to;
+  while (
+      !queue_.empty() && queue_.front().to == to && write_buffers_.size() < kWriteChunks &&
+      (write_buffers_.empty() || writing_bytes_ + queue_.front().payload.size() <= write_limit_)) {
+    Chunk& chunk = queue_.front();
+    writing_bytes_ += chunk.payload.size();
+    writing_messages_ += chunk.message_count;
+    urgent_count_ -= chunk.is_urgent;
+    if (!chunk.is_urgent && writing_queued_us_ == 0) writing_queued_us_ = chunk.queued_us;
+    write_buffers_.push_back(std::move(chunk.payload));
+    queue_.pop_front();
+  }
+  if (compressor_) {
+    std::string compressed = compressor_->compress(write_buffers_);
+    write_buffers_.resize(1);
+    write_buffers_[0] = std::move(compressed);
+  }
+  return to;
 }
 
 void PeerLink::write() {
@@ -334,20 +381,13 @@ void PeerLink::write() {
   std::vector<boost::asio::const_buffer> buffers;
   write_buffers_.clear();
   writing_bytes_ = writing_messages_ = 0;
+  writing_queued_us_ = 0;
   if (!queue_.empty()) {
-    const NodeNumber to = queue_.front().to;
-    while (
-        !queue_.empty() && queue_.front().to == to && write_buffers_.size() < kWriteChunks &&
-        (write_buffers_.empty() || writing_bytes_ + queue_.front().payload.size() <= kWriteBytes)) {
-      writing_bytes_ += queue_.front().payload.size();
-      writing_messages_ += queue_.front().message_count;
-      write_buffers_.push_back(std::move(queue_.front().payload));
-      queue_.pop_front();
-    }
-    header_ = batch_header(to, write_buffers_);
+    const NodeNumber to = take_batch();
+    header_ = batch_header(to, write_buffers_, compressor_.has_value());
     buffers.emplace_back(boost::asio::buffer(header_));
     for (const std::string& chunk : write_buffers_) buffers.push_back(boost::asio::buffer(chunk));
-    last_used_us_ = steady_us();
+    last_used_us_ = write_start_us_ = steady_us();
   }
   if (std::exchange(ping_due_, false)) {
     ping_ = empty_batch(std::exchange(report_due_, false) ? kReportRequest : 0);
@@ -372,7 +412,13 @@ void PeerLink::on_written(Error error) {
   }
   shared_->counters.messages_sent += writing_messages_;
   ++shared_->counters.batches_sent;
+  if (role_ == LinkRole::kDistantData && writing_bytes_ >= write_limit_ / 2) {
+    const bool is_fast = steady_us() - write_start_us_ < kDistantWriteUs;
+    write_limit_ = std::clamp(is_fast ? write_limit_ + kMinWriteBytes : write_limit_ / 2,
+                              kMinWriteBytes, kWriteBytes);
+  }
   writing_bytes_ = writing_messages_ = 0;
+  update_congestion();
   write();
 }
 
@@ -406,9 +452,11 @@ void PeerLink::on_keepalive_timer() {
 // Queued messages are dropped. Their senders retry or use other replicas.
 void PeerLink::fail(const std::string& reason) {
   if (is_connected()) ++shared_->counters.connections_lost;
-  if (last_failure_.empty() && shared_->on_link_change) shared_->on_link_change(address_, false, 0);
+  if (last_failure_.empty() && role_ == LinkRole::kPrimary && shared_->on_link_change)
+    shared_->on_link_change(address_, false, 0);
   if (reason != last_failure_) {
-    shared_->logger->warn("peer at {}: {}", address_, reason);
+    shared_->logger->warn("peer at {}{}: {}", address_,
+                          role_ == LinkRole::kPrimary ? "" : " (data connection)", reason);
     last_failure_ = reason;
   }
   close_socket();
@@ -432,6 +480,7 @@ void PeerLink::close_socket() {
   socket_.close();
   if (is_connected() && !is_encrypted()) --shared_->counters.plaintext_connections;
   is_connected_ = is_encrypted_ = false;
+  compressor_.reset();
   ping_due_ = report_due_ = false;
   if (std::exchange(is_writing_, false)) {
     queued_bytes_ -= writing_bytes_;
@@ -448,6 +497,8 @@ void PeerLink::count_dropped(const Chunk& chunk) {
 void PeerLink::drop_queue() {
   for (const Chunk& chunk : queue_) count_dropped(chunk);
   queue_.clear();
+  urgent_count_ = 0;
+  update_congestion();
 }
 
 }  // namespace vordb::io

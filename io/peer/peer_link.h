@@ -5,6 +5,9 @@
 // dropped and counted. The link connects on demand, retries with jittered exponential backoff, and
 // closes the connection if the peer stops responding to pings.
 //
+// If the queue grows old, the link reports congestion, and its senders apply the rules of
+// core/wire/traffic_class.h.
+//
 // A host name is resolved for each connection attempt, with at most one lookup in flight per link.
 // While DNS is slow or failing, the link uses the last addresses that it resolved.
 #pragma once
@@ -20,19 +23,26 @@
 #include <vector>
 
 #include "core/base/host_port.h"
+#include "core/wire/traffic_class.h"
 #include "io/net/frame_buffer.h"
 #include "io/net/socket.h"
 #include "io/peer/shared_peer_state.h"
+#include "io/peer/stream_compression.h"
 #include "proto/node_report.pb.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::io {
 
+enum class LinkRole : uint8_t {
+  kPrimary,      // carries everything to a nearby peer, and membership messages to a distant one
+  kDistantData,  // carries the other messages to a distant peer, compressed
+};
+
 class PeerLink : public std::enable_shared_from_this<PeerLink> {
  public:
   // `address` is host:port. `loop` must outlive the link.
   PeerLink(boost::asio::io_context& loop, std::string address,
-           std::shared_ptr<SharedPeerState> shared);
+           std::shared_ptr<SharedPeerState> shared, LinkRole role = LinkRole::kPrimary);
   ~PeerLink();
 
   // The methods below are thread-safe, except for stop().
@@ -41,7 +51,9 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool has_capacity(size_t bytes) const;
   // Queues `payload`, which holds `message_count` encoded messages (io/peer/peer_frames.h). `to` is
   // the destination member, or 0 for any node at this address.
-  void send(NodeNumber to, std::string payload, uint32_t message_count);
+  // An urgent payload overtakes the others.
+  void send(NodeNumber to, std::string payload, uint32_t message_count, bool is_urgent = false);
+  Congestion congestion() const { return congestion_.load(std::memory_order_relaxed); }
   bool is_connected() const { return is_connected_.load(std::memory_order_relaxed); }
   bool is_encrypted() const { return is_encrypted_.load(std::memory_order_relaxed); }
   uint64_t queued_bytes() const { return queued_bytes_.load(std::memory_order_relaxed); }
@@ -78,6 +90,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
     NodeNumber to = 0;
     uint32_t message_count = 0;
     std::string payload;
+    bool is_urgent = false;
+    uint64_t queued_us = 0;
   };
   using Error = boost::system::error_code;
 
@@ -95,6 +109,9 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool handle_batch(std::string_view payload);
   bool store_report(std::string_view payload);
   void drop_member_messages();
+  void update_congestion();
+  // Moves the next batch from the queues to write_buffers_, and returns its destination.
+  NodeNumber take_batch();
   void write();
   void on_written(Error error);
   void fail(const std::string& reason);
@@ -110,6 +127,9 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   const std::optional<HostPort> target_;  // nullopt: address_ is malformed
   const std::shared_ptr<SharedPeerState> shared_;
 
+  const LinkRole role_;
+
+  std::atomic<Congestion> congestion_{Congestion::kNone};
   std::atomic<uint64_t> queued_bytes_{0};
   std::atomic<uint64_t> queue_full_drops_{0};
   std::atomic<bool> is_connected_{false};
@@ -135,7 +155,13 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   pb::PeerHello peer_hello_;
   std::vector<ConnectCallback> waiters_;
   std::string last_failure_;  // kept so that a repeated failure is logged only once
-  std::deque<Chunk> queue_;
+  std::deque<Chunk> queue_;   // begins with the `urgent_count_` urgent chunks
+  size_t urgent_count_ = 0;
+  std::optional<StreamCompressor> compressor_;  // for the current connection
+  size_t write_limit_ = 0;                      // the bytes that the next write may take
+  uint64_t write_start_us_ = 0;
+  uint64_t writing_queued_us_ =
+      0;  // when the oldest chunk of the write was queued; 0: it is urgent
   std::vector<std::string> write_buffers_;
   std::string header_;
   std::string ping_;

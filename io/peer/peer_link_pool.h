@@ -12,7 +12,7 @@
 
 namespace vordb::io {
 
-// The statistics of a link. All are zero if the link does not exist yet.
+// The statistics of the links to one address. All are zero if no link exists yet.
 struct LinkStats {
   bool is_connected = false;
   bool is_encrypted = false;
@@ -33,7 +33,10 @@ class PeerLinkPool {
 
   // Returns the link to `address`, creating it if needed, or null before attach() and after stop().
   // The pointer is valid until stop(). Thread-safe.
-  PeerLink* link(const std::string& address);
+  PeerLink* link(const std::string& address, LinkRole role = LinkRole::kPrimary);
+  // Ends the backoff of the data link to `address`, if there is one. Call when the peer has
+  // returned.
+  void reconnect_data_link(const std::string& address);
   bool is_connected(const std::string& address) const { return stats(address).is_connected; }
   LinkStats stats(const std::string& address) const;
   // Reconnects the links that use a revoked secret. Call it after the cluster secrets change.
@@ -46,7 +49,7 @@ class PeerLinkPool {
   const std::shared_ptr<SharedPeerState> shared_;
   std::vector<boost::asio::io_context*> loops_;
   mutable std::mutex mutex_;
-  std::map<std::string, std::shared_ptr<PeerLink>> links_;
+  std::map<std::pair<std::string, LinkRole>, std::shared_ptr<PeerLink>> links_;
 };
 
 }  // namespace vordb::io

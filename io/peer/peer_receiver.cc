@@ -16,6 +16,7 @@
 #include "io/net/socket.h"
 #include "io/net/steady_time.h"
 #include "io/peer/peer_frames.h"
+#include "io/peer/stream_compression.h"
 #include "proto/node_report.pb.h"
 #include "proto/peer.pb.h"
 
@@ -190,6 +191,8 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
         send_report();
       } else if (batch.payload.empty()) {
         if (out_.empty()) respond(empty_batch());  // one queued reply serves all pings
+      } else if (batch.is_compressed && !decompress(limit, &batch)) {
+        close_on_invalid_input("malformed compressed batch");
       } else {
         deliver(batch);
         delivered = true;
@@ -256,6 +259,14 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     });
   }
 
+  bool decompress(size_t max_bytes, PeerBatch* batch) {
+    if (!decompressor_) decompressor_.emplace();
+    if (decompressed_.capacity() > kBatchSlackBytes) std::string().swap(decompressed_);
+    if (!decompressor_->decompress(batch->payload, max_bytes, &decompressed_)) return false;
+    batch->payload = decompressed_;
+    return true;
+  }
+
   void deliver(const PeerBatch& batch) {
     SharedPeerState& shared = *receiver_->shared;
     received_.addressing.to = batch.to;
@@ -309,6 +320,8 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   UnauthenticatedPool::Id pool_id_ = 0;
   FrameBuffer in_;
   size_t batch_bytes_ = 0;
+  std::optional<StreamDecompressor> decompressor_;
+  std::string decompressed_;
   ReceivedMessage received_;
   std::string out_;
   std::string writing_;

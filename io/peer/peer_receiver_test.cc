@@ -119,7 +119,7 @@ TEST_CASE("peer receiver: an unsupported version is rejected with the supported 
   client.send(hello_batch(7, 9));
   const auto welcome = read_single<pb::PeerWelcome>(client);
   CHECK(welcome.version() == 0);
-  CHECK(welcome.reject_reason() == "supported protocol versions are 4 to 4");
+  CHECK(welcome.reject_reason() == "supported protocol versions are 5 to 5");
   CHECK(client.read_to_end() == "");
   CHECK(side.shared->counters.connections_rejected == 1);
   // A newer node that still supports this version is accepted.

@@ -6,12 +6,15 @@
 #include <ostream>
 
 #include <fmt/format.h>
+#include <map>
+#include <sstream>
 
 #include "core/api/operations.h"
 #include "proto/client.pb.h"
 #include "server/cli/cli.h"
 #include "server/cli/cli_json.h"
 #include "server/cli/text_table.h"
+#include "server/common/printable.h"
 
 namespace vordb::server {
 namespace {
@@ -59,6 +62,44 @@ int change_buckets(Cli& cli, const pb::Request& request) {
   if (cli.json) return print_json(cli, {{"ok", true}});
   cli.out << "ok\n";
   return kCliOk;
+}
+
+// Best effort: the user may lack the permission to list the members.
+void warn_of_small_sites(const Cli& cli, const std::string& bucket) {
+  std::ostringstream discarded;
+  Cli quiet{cli.in, discarded, discarded};
+  quiet.host = cli.host;
+  quiet.tcp_port = cli.tcp_port;
+  quiet.http_port = cli.http_port;
+  quiet.timeout_ms = cli.timeout_ms;
+  quiet.client = cli.client;
+  pb::Request request;
+  pb::Response response;
+  request.mutable_get_bucket()->set_name(bucket);
+  if (cli_call(quiet, request, &response) != kCliOk || response.buckets().buckets().empty()) return;
+  const pb::BucketConfig& config = response.buckets().buckets(0);
+  const int64_t quorum = std::max(config.write_quorum(), config.read_quorum());
+  Json json;
+  if (quorum < 2 ||
+      cli_http_call(quiet, "GET", "/admin/members", "", cli.timeout_ms, &json) != kCliOk)
+    return;
+  std::map<std::string, int64_t> sizes;
+  for (const Json& member : json.value("members", Json::array()))
+    sizes[member.value("site", "")] += member.value("status", "") != "removed";
+  for (const auto& [site, size] : sizes) {
+    if (sizes.size() == 1 || size == 0 || size >= quorum) continue;
+    cli.err << fmt::format(
+        "warning: the bucket's quorum is {}, but site {} has only {} node{} and rejects such "
+        "requests. "
+        "Add nodes there, or use zones for quorums across regions.\n",
+        quorum, printable(site), size, size == 1 ? "" : "s");
+  }
+}
+
+int create_bucket(Cli& cli, const pb::Request& request) {
+  const int status = change_buckets(cli, request);
+  if (status == kCliOk) warn_of_small_sites(cli, request.create_bucket().config().name());
+  return status;
 }
 
 int delete_bucket(Cli& cli, const std::string& name, bool yes) {
@@ -130,7 +171,7 @@ void declare_create(CLI::App& bucket, Cli& cli) {
       ->excludes(w->check(CLI::Range(1, 9)))
       ->excludes(r->check(CLI::Range(1, 9)));
   command->callback(
-      [&cli, request] { cli.action = [&cli, request] { return change_buckets(cli, *request); }; });
+      [&cli, request] { cli.action = [&cli, request] { return create_bucket(cli, *request); }; });
 }
 
 }  // namespace

@@ -52,6 +52,17 @@ void print_member_table(Cli& cli, const Json& members) {
   if (!table.empty()) cli.out << '\n' << table.to_string();
 }
 
+void print_site_table(Cli& cli, const Json& links) {
+  TextTable table({"site", "behind site", ">lag", ">round trip"});
+  for (const Json& link : links) {
+    table.add({link.value("site", ""), link.value("from_site", ""),
+               scaled(link, "lag_ms", 1000, "{:.1f} s"),
+               link.value("reachable", false) ? scaled(link, "round_trip_ms", 1, "{:.0f} ms")
+                                              : "unreachable"});
+  }
+  if (!table.empty()) cli.out << '\n' << table.to_string();
+}
+
 std::string restart_verdict(const Json& health) {
   if (!health.at("safe_to_restart").get<bool>()) return "Do not restart another node now.";
   const auto buckets = health.at("buckets_without_spare").get<std::vector<std::string>>();
@@ -67,6 +78,7 @@ std::string restart_verdict(const Json& health) {
 void print_health(Cli& cli, const Json& health) {
   cli.out << text_of(health, "summary") << '\n';
   print_member_table(cli, health.at("members"));
+  print_site_table(cli, health.value("site_links", Json::array()));
   cli.out << '\n';
   for (const auto& [check, status] : health.at("checks").items()) {
     cli.out << fmt::format("{:<13} {}\n", printable(check), printable(status.get<std::string>()));

@@ -11,6 +11,7 @@
 #include <ostream>
 #include <thread>
 
+#include "core/api/messages.h"
 #include "io/http/http_client.h"
 #include "server/cli/cli.h"
 #include "server/cli/cli_json.h"
@@ -106,10 +107,12 @@ int call_and_print(Cli& cli, const std::string& method, const std::string& targe
 }
 
 void print_members(Cli& cli, const Json& response) {
-  TextTable table({"node", "address", "status", "zone", ">partitions", "connected", "encrypted"});
+  TextTable table(
+      {"node", "address", "status", "site", "zone", ">partitions", "connected", "encrypted"});
   for (const Json& member : response.value("members", Json::array())) {
     table.add({member.value("node_id", ""), member.value("address", ""), member.value("status", ""),
-               member.value("zone", ""), std::to_string(member.value("partitions", 0)),
+               member.value("site", ""), member.value("zone", ""),
+               std::to_string(member.value("partitions", 0)),
                member.value("connected", false) ? "yes" : "no",
                member.value("encrypted", false) ? "yes" : "no"});
   }
@@ -258,8 +261,19 @@ struct ChangeArguments {
   std::string change;
   std::string node;
   std::string zone;
+  std::string site;
+  std::vector<std::string> survivors;
   bool accept_loss = false;
   bool yes = false;
+
+  // The fields of a request that name the members.
+  Json subject() const {
+    Json body = Json::object();
+    if (!node.empty()) body["node_id"] = node;
+    if (!site.empty()) body["site"] = site;
+    if (!survivors.empty()) body["keep"] = survivors;
+    return body;
+  }
 };
 
 void add_plan(CLI::App& app, Cli& cli) {
@@ -270,13 +284,17 @@ void add_plan(CLI::App& app, Cli& cli) {
       ->check(CLI::IsMember({"join", "leave", "remove", "replace", "force"}));
   plan->add_option("node", arguments->node,
                    "Name of the node that would join, be removed or be forced")
-      ->check(require_utf8)
-      ->required();
+      ->check(require_utf8);
+  plan->add_option("--site", arguments->site,
+                   "Site of the joining node; or, without a node, the site that leaves, is removed "
+                   "or survives")
+      ->check(require_utf8);
   plan->add_option("--zone", arguments->zone, "Assume this zone for the joining node")
       ->check(require_utf8);
   plan->callback([&cli, arguments] {
     cli.action = [&cli, arguments] {
-      Json body = {{"change", arguments->change}, {"node_id", arguments->node}};
+      Json body = arguments->subject();
+      body["change"] = arguments->change;
       if (!arguments->zone.empty()) body["zone"] = arguments->zone;
       return call_and_print(cli, "POST", "/admin/plan", body.dump(), cli.timeout_ms, print_plan);
     };
@@ -309,24 +327,36 @@ void add_down(CLI::App& app, Cli& cli) {
   });
 }
 
+// Only the survivors know which replicas are complete, so a force without `accept_loss` is the
+// plan.
+int confirm_force(Cli& cli, const ChangeArguments& arguments) {
+  Json json;
+  const int status = cli_http_call(cli, "POST", "/admin/force", arguments.subject().dump(),
+                                   std::max(cli.timeout_ms, kChangeTimeoutMs), &json);
+  if (status != kCliOk) return status;
+  const std::string warning =
+      "The survivors will form a new cluster, and all other members will be removed: " +
+      text_or(json, "message", "") + ".";
+  return confirm_data_loss(cli, false, printable(warning)) ? kCliOk : kCliUsage;
+}
+
 // Shows the node's plan for a change, and asks for confirmation. Returns kCliOk to proceed.
 int confirm_change(Cli& cli, const ChangeArguments& arguments) {
-  std::string node = arguments.node;
+  if (arguments.change == "force") return confirm_force(cli, arguments);
+  Json request = arguments.subject();
   Json json;
-  if (node.empty()) {
+  if (request.empty()) {
     const int status = cli_http_call(cli, "GET", "/status", "", cli.timeout_ms, &json);
     if (status != kCliOk) return status;
-    node = text_or(json, "node_id", "");
+    request["node_id"] = text_or(json, "node_id", "");
   }
-  const Json request = {{"change", arguments.change}, {"node_id", node}};
+  request["change"] = arguments.change;
   const int status =
       cli_http_call(cli, "POST", "/admin/plan", request.dump(), cli.timeout_ms, &json);
   if (status != kCliOk) return status;
-  std::string warning = node;
+  std::string warning = text_or(json, "node_id", "");
   warning += arguments.change == "leave"
                  ? " will hand off its data, delete its copy and leave the cluster."
-             : arguments.change == "force"
-                 ? " will become a single-node cluster, and all other members will be removed."
                  : " will be removed permanently, without a handoff of its data.";
   for (const char* field : {"warnings", "obstacles"}) {
     for (const Json& sentence : json.value(field, Json::array()))
@@ -348,12 +378,24 @@ void add_removal(CLI::App& app, Cli& cli, const std::string& name, const char* d
   const auto arguments = std::make_shared<ChangeArguments>();
   arguments->change = name;
   CLI::App* change = app.add_subcommand(name, description);
-  if (name == "remove" || name == "replace") {
-    change->add_option("node", arguments->node, "Name of the member")
-        ->check(require_utf8)
-        ->required();
+  CLI::App* subject = change->add_option_group("Members");
+  subject->require_option(name == "remove" || name == "replace" ? 1 : 0, 1);
+  if (name == "remove" || name == "replace")
+    subject->add_option("node", arguments->node, "Name of the member")->check(require_utf8);
+  if (name != "replace") {
+    subject
+        ->add_option(
+            "--site", arguments->site,
+            name == "force" ? "Keep all members of this site" : "Apply to all members of this site")
+        ->check(require_utf8);
   }
-  if (name != "force") {
+  if (name == "force") {
+    subject
+        ->add_option("--keep", arguments->survivors,
+                     "Keep these members, separated by commas; the default is only this node")
+        ->delimiter(',')
+        ->check(require_utf8);
+  } else {
     change->add_flag("--accept-loss", arguments->accept_loss,
                      name == "leave"
                          ? "Proceed even if requests will fail for lack of a quorum"
@@ -365,8 +407,7 @@ void add_removal(CLI::App& app, Cli& cli, const std::string& name, const char* d
       const std::string& kind = arguments->change;
       const int status = arguments->yes ? kCliOk : confirm_change(cli, *arguments);
       if (status != kCliOk) return status;
-      Json body = Json::object();
-      if (kind == "remove" || kind == "replace") body["node_id"] = arguments->node;
+      Json body = arguments->subject();
       if (arguments->accept_loss || kind == "force") body["accept_loss"] = true;
       return call_and_print(
           cli, "POST", "/admin/" + kind, body.dump(),
@@ -385,7 +426,7 @@ void declare_cluster_operations(CLI::App& app, Cli& cli) {
   add_down(app, cli);
   add_removal(app, cli, "replace",
               "Remove a failed member and rebuild its replicas on other nodes");
-  add_removal(app, cli, "force", "Force a single-node cluster after permanently losing a majority");
+  add_removal(app, cli, "force", "Continue with the survivors after permanently losing a majority");
   add_show(app, cli, "repair", "Show the replication backlog", "GET", "/admin/repair");
   add_show(app, cli, "full-sync", "Start a scrub: compare all of this node's data with its peers",
            "POST", "/admin/full-sync");
@@ -419,6 +460,8 @@ int cli_http_call(Cli& cli, const std::string& method, const std::string& target
     return unknown ? kCliUnknown : kCliUnreachable;
   }
   *json = Json::parse(response->body, nullptr, false);
+  // This rejection is the expected result of a force that has not been confirmed yet.
+  if (text_or(*json, "hint", "") == kForceConfirmationHint) return kCliOk;
   if (response->status != 200) return report_http_error(cli, *response, *json);
   if (json->is_discarded()) {
     print_error(cli, "NO_ANSWER", "the response is not valid JSON",

@@ -69,11 +69,17 @@ const Setting kTable[] = {
      .description =
          "Path to the data directory, which is created if missing. `{node_id}` expands to "
          "the node name."},
+    {.name = "site",
+     .group = "Identity",
+     .member = &S::site,
+     .description =
+         "Region of this node. Each site stores all data and has its own replicas and quorums, "
+         "so requests never wait for another site. It cannot be changed later."},
     {.name = "zone",
      .group = "Identity",
      .member = &S::zone,
      .description =
-         "Rack or data center of this node. Replicas of a key are placed in different zones "
+         "Rack or data center within the site. Replicas of a key are placed in different zones "
          "if there are enough zones."},
     {.name = "seed_nodes",
      .group = "Identity",

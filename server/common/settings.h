@@ -23,6 +23,7 @@ struct Settings {
   uint64_t cluster_port = 0;
   std::string redis_port = "0";  // a number or "auto"
   std::string data_dir = "data/{node_id}";
+  std::string site = "default";
   std::string zone;
   std::vector<std::string> seed_nodes;
   std::vector<std::string> initial_members;

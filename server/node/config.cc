@@ -394,6 +394,9 @@ void check_combinations(Config& config) {
   if (!s.tls_key_file.empty() && s.tls_cert_file.empty())
     add_error("tls_key_file", "requires tls_cert_file");
   if (s.data_dir.empty()) add_error("data_dir", "must not be empty");
+  if (!is_node_id(s.site))
+    add_error("site",
+              fmt::format("= \"{}\" must be 1 to 64 letters, digits, '.', '_' or '-'", s.site));
   if (s.zone.size() > 64) add_error("zone", "must be at most 64 bytes long");
   if (s.cluster_port > 65535) {
     add_error(

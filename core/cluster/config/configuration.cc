@@ -76,6 +76,13 @@ std::vector<const Member*> remaining_members(const Configuration& configuration)
   return staying;
 }
 
+size_t count_remaining_members(const Configuration& configuration, SiteId site) {
+  const std::vector<const Member*> members = remaining_members(configuration);
+  return size_t(std::count_if(members.begin(), members.end(), [&](const Member* member) {
+    return configuration.site_named(member->site) == site;
+  }));
+}
+
 Features features_to_enable(const Configuration& configuration) {
   const std::vector<const Member*> staying = remaining_members(configuration);
   if (staying.empty()) return {};
@@ -169,27 +176,68 @@ std::span<const NodeNumber> first_n(const std::vector<NodeNumber>& nodes, uint8_
 }
 }  // namespace
 
-std::span<const NodeNumber> Configuration::owners(PlacementId placement) const {
-  if (placement.partition >= partitions.size()) return {};
-  return first_n(partition(placement).owners, placement.n);
+SiteId Configuration::site_named(std::string_view name) const {
+  const auto at = std::find(sites.begin(), sites.end(), name);
+  return at == sites.end() ? kMaxSites : SiteId(at - sites.begin());
 }
 
-std::span<const NodeNumber> Configuration::next_owners(PlacementId placement) const {
-  if (placement.partition >= partitions.size()) return {};
-  return first_n(partition(placement).next_owners, placement.n);
+SiteId Configuration::site_of(NodeNumber node) const {
+  const Member* found = member(node);
+  return found ? site_named(found->site) : kMaxSites;
 }
 
-NodeNumber Configuration::idempotency_owner(PlacementId placement) const {
-  for (const NodeNumber node : owners(placement)) {
+std::vector<NodeNumber> Configuration::site_members(SiteId site) const {
+  std::vector<NodeNumber> nodes;
+  for (const Member& m : members) {
+    if (m.status != MemberStatus::kRemoved && site_named(m.site) == site) nodes.push_back(m.node);
+  }
+  return nodes;
+}
+
+bool Configuration::has_several_sites() const {
+  const Member* first = nullptr;
+  for (const Member& m : members) {
+    if (m.status == MemberStatus::kRemoved) continue;
+    if (first && first->site != m.site) return true;
+    first = &m;
+  }
+  return false;
+}
+
+const SitePartition& Configuration::partition(PlacementId placement, SiteId site) const {
+  if (placement.partition < partitions.size() && site < partition(placement).sites.size())
+    return partition(placement).sites[site];
+  static const SitePartition kEmpty;
+  return kEmpty;
+}
+
+std::span<const NodeNumber> Configuration::owners(PlacementId placement, SiteId site) const {
+  return first_n(partition(placement, site).owners, placement.n);
+}
+
+std::span<const NodeNumber> Configuration::next_owners(PlacementId placement, SiteId site) const {
+  return first_n(partition(placement, site).next_owners, placement.n);
+}
+
+NodeNumber Configuration::idempotency_owner(PlacementId placement, SiteId site) const {
+  for (const NodeNumber node : owners(placement, site)) {
     if (is_member(node)) return node;
   }
   return 0;
 }
 
-Home Configuration::home(PlacementId placement) const {
-  if (placement.partition >= partitions.size()) return {};
-  if (const Home* recorded = partition(placement).recorded_home(placement.n)) return *recorded;
-  return {placement.n, idempotency_owner(placement), partition(placement).idempotency_owner_since};
+Home Configuration::home(PlacementId placement, SiteId site) const {
+  const SitePartition& local = partition(placement, site);
+  if (const Home* recorded = local.recorded_home(placement.n)) return *recorded;
+  return {placement.n, idempotency_owner(placement, site), local.idempotency_owner_since};
+}
+
+LocalSite LocalSite::of(const Configuration& configuration, NodeNumber node) {
+  const SiteId id = configuration.site_of(node);
+  const bool has_replicas = std::all_of(
+      configuration.partitions.begin(), configuration.partitions.end(),
+      [&](const Partition& p) { return id < p.sites.size() && !p.sites[id].owners.empty(); });
+  return {id, !configuration.has_several_sites(), has_replicas};
 }
 
 bool Configuration::has_applied(uint64_t operation) const {
@@ -216,7 +264,9 @@ Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
   initial.epoch = kFirstEpoch;
   initial.cluster_id = std::move(cluster_id);
   initial.ring_size = ring_size;
+  initial.sites.clear();
   for (Member& m : members) {
+    if (initial.site_named(m.site) == kMaxSites) initial.sites.push_back(m.site);
     m.admission_epoch = kFirstEpoch;
     m.status = MemberStatus::kUp;
   }
@@ -231,11 +281,13 @@ Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
   }
   for (int number = 0; number < redis::kDatabaseCount; ++number)
     reserve_database(initial, kFirstDatabaseId + BucketId(number), redis::database_name(number));
-  const cluster::OwnerLists owners =
-      cluster::assign_owners(cluster::OwnerLists(ring_size), cluster::ring_members(initial),
-                             cluster::replication_in_use(initial));
-  for (const std::vector<NodeNumber>& list : owners) {
-    initial.partitions.push_back(Partition{kFirstEpoch, 0, list, {}, {}});
+  initial.partitions.assign(ring_size, Partition{kFirstEpoch});
+  for (SiteId site = 0; site < initial.sites.size(); ++site) {
+    const cluster::OwnerLists owners =
+        cluster::assign_owners(cluster::OwnerLists(ring_size), cluster::ring_members(initial, site),
+                               cluster::replication_in_use(initial));
+    for (size_t p = 0; p < owners.size(); ++p)
+      initial.partitions[p].sites.push_back({.owners = owners[p]});
   }
   return initial;
 }
@@ -340,6 +392,8 @@ absl::Status check_members(const Configuration& configuration) {
           "invalid configuration: a member has an empty name or a bad epoch");
     }
     if (m.status == MemberStatus::kRemoved) continue;
+    if (configuration.site_named(m.site) == kMaxSites)
+      return absl::DataLossError("invalid configuration: a member's site is unknown");
     for (const Member& other : configuration.members) {
       const bool same_name = other.node != m.node && other.node_id == m.node_id;
       if (same_name && other.status != MemberStatus::kRemoved) {
@@ -382,11 +436,21 @@ absl::Status check_users(const Configuration& configuration) {
   return absl::OkStatus();
 }
 
-// Whether `nodes` are at most kMaxReplication distinct, known members.
-bool is_valid_owner_list(const Configuration& configuration, const std::vector<NodeNumber>& nodes) {
+absl::Status check_sites(const Configuration& configuration) {
+  for (size_t site = 0; site < configuration.sites.size(); ++site) {
+    const std::string& name = configuration.sites[site];
+    if (site >= kMaxSites || !is_node_id(name) || configuration.site_named(name) != site)
+      return absl::DataLossError("invalid configuration: malformed list of sites");
+  }
+  return absl::OkStatus();
+}
+
+// Whether `nodes` are at most kMaxReplication distinct, known members of the site.
+bool is_valid_owner_list(const Configuration& configuration, SiteId site,
+                         const std::vector<NodeNumber>& nodes) {
   if (nodes.size() > kMaxReplication) return false;
   for (size_t i = 0; i < nodes.size(); ++i) {
-    if (!configuration.member(nodes[i])) return false;
+    if (configuration.site_of(nodes[i]) != site) return false;
     if (std::find(nodes.begin(), nodes.begin() + ptrdiff_t(i), nodes[i]) !=
         nodes.begin() + ptrdiff_t(i))
       return false;
@@ -394,23 +458,33 @@ bool is_valid_owner_list(const Configuration& configuration, const std::vector<N
   return true;
 }
 
-bool is_valid_partition(const Configuration& configuration, const Partition& partition) {
-  if (partition.partition_version < kFirstEpoch ||
-      partition.partition_version > configuration.epoch)
-    return false;
-  if (partition.move_epoch > partition.partition_version) return false;
-  if (partition.idempotency_owner_since > configuration.epoch) return false;
-  if ((partition.move_epoch == 0) != partition.next_owners.empty()) return false;
-  if (partition.owners.empty() || !is_valid_owner_list(configuration, partition.owners))
-    return false;
-  if (!is_valid_owner_list(configuration, partition.next_owners)) return false;
+bool has_valid_owners(const Configuration& configuration, const Partition& partition, SiteId site) {
+  const SitePartition& local = partition.sites[site];
+  if (local.move_epoch > partition.partition_version) return false;
+  if (local.idempotency_owner_since > configuration.epoch) return false;
+  if ((local.move_epoch == 0) != local.next_owners.empty()) return false;
   uint8_t previous_n = 0;
-  for (const Home& home : partition.homes) {
+  for (const Home& home : local.homes) {
     if (home.n <= std::exchange(previous_n, home.n) || home.n > kMaxReplication ||
         home.epoch > partition.partition_version)
       return false;
-    if (home.node != 0 && !contains(first_n(partition.owners, home.n), home.node)) return false;
+    if (home.node != 0 && !contains(first_n(local.owners, home.n), home.node)) return false;
   }
+  return is_valid_owner_list(configuration, site, local.owners) &&
+         is_valid_owner_list(configuration, site, local.next_owners);
+}
+
+bool is_valid_partition(const Configuration& configuration, const Partition& partition) {
+  if (partition.partition_version < kFirstEpoch ||
+      partition.partition_version > configuration.epoch ||
+      partition.sites.size() != configuration.sites.size())
+    return false;
+  bool has_owners = false;
+  for (SiteId site = 0; site < partition.sites.size(); ++site) {
+    if (!has_valid_owners(configuration, partition, site)) return false;
+    has_owners |= !partition.sites[site].target().empty();
+  }
+  if (!has_owners) return false;
   const std::vector<NodeNumber>& draining = partition.draining_owners;
   for (const NodeNumber node : draining) {
     if (!configuration.is_member(node)) return false;
@@ -460,6 +534,7 @@ absl::Status check_configuration(const Configuration& configuration) {
   if (configuration.cluster_id.empty()) {
     return absl::DataLossError("invalid configuration: empty cluster ID");
   }
+  if (absl::Status sites = check_sites(configuration); !sites.ok()) return sites;
   if (absl::Status members = check_members(configuration); !members.ok()) return members;
   if (absl::Status features = check_features(configuration); !features.ok()) return features;
   if (absl::Status users = check_users(configuration); !users.ok()) return users;
@@ -515,6 +590,24 @@ static void to_pb(const Bucket& from, pb::BucketRecord* to) {
   config->set_read_quorum(from.config.read_quorum);
 }
 
+static void to_pb(const Partition& from, pb::PartitionRecord* to) {
+  to->set_partition_version(from.partition_version);
+  to->mutable_draining()->Assign(from.draining_owners.begin(), from.draining_owners.end());
+  for (const SitePartition& site : from.sites) {
+    pb::SitePartitionRecord* out = to->add_sites();
+    out->set_move(site.move_epoch);
+    out->mutable_owners()->Assign(site.owners.begin(), site.owners.end());
+    out->mutable_next()->Assign(site.next_owners.begin(), site.next_owners.end());
+    out->set_idempotency_owner_since(site.idempotency_owner_since);
+    for (const Home& home : site.homes) {
+      pb::HomeRecord* record = out->add_homes();
+      record->set_replication_n(home.n);
+      record->set_node(home.node);
+      record->set_epoch(home.epoch);
+    }
+  }
+}
+
 void to_pb(const Configuration& from, pb::Configuration* to) {
   to->set_epoch(from.epoch);
   to->set_cluster_id(from.cluster_id);
@@ -526,6 +619,7 @@ void to_pb(const Configuration& from, pb::Configuration* to) {
     out->set_node_id(m.node_id);
     out->set_address(m.address);
     out->set_zone(m.zone);
+    out->set_site(m.site);
     out->set_status(uint32_t(m.status));
     out->set_admitted(m.admission_epoch);
     out->set_nonce(m.nonce);
@@ -536,20 +630,14 @@ void to_pb(const Configuration& from, pb::Configuration* to) {
   to->set_last_node(from.last_node);
   to->set_removed_epoch(from.removed_epoch);
   to->set_lost_members(from.lost_members);
-  for (const Partition& p : from.partitions) {
-    pb::PartitionRecord* out = to->add_partitions();
-    out->set_partition_version(p.partition_version);
-    out->set_move(p.move_epoch);
-    out->mutable_owners()->Assign(p.owners.begin(), p.owners.end());
-    out->mutable_next()->Assign(p.next_owners.begin(), p.next_owners.end());
-    out->mutable_draining()->Assign(p.draining_owners.begin(), p.draining_owners.end());
-    out->set_idempotency_owner_since(p.idempotency_owner_since);
-    for (const Home& home : p.homes) {
-      pb::HomeRecord* record = out->add_homes();
-      record->set_replication_n(home.n);
-      record->set_node(home.node);
-      record->set_epoch(home.epoch);
-    }
+  to->mutable_sites()->Assign(from.sites.begin(), from.sites.end());
+  for (const Partition& p : from.partitions) to_pb(p, to->add_partitions());
+  to->mutable_former_clusters()->Assign(from.former_clusters.begin(), from.former_clusters.end());
+  for (const auto& [placement, epoch] : from.lost_placements) {
+    pb::LostPlacementRecord* out = to->add_lost_placements();
+    out->set_partition(placement.partition);
+    out->set_replication_n(placement.n);
+    out->set_epoch(epoch);
   }
   to->mutable_replication_since()->Assign(from.replication_since.begin(),
                                           from.replication_since.end());
@@ -598,23 +686,30 @@ void members_from_pb(const pb::Configuration& from, Configuration* to) {
   for (const pb::MemberRecord& m : from.members()) {
     to->members.push_back(Member{m.node(), m.node_id(), m.address(), m.zone(),
                                  MemberStatus(m.status()), m.admitted(), m.nonce(), m.disk_id(),
-                                 Features(m.features().begin(), m.features().end()), m.stopping()});
+                                 Features(m.features().begin(), m.features().end()), m.stopping(),
+                                 m.site()});
   }
   to->enabled_features.assign(from.enabled_features().begin(), from.enabled_features().end());
 }
 
 void partitions_from_pb(const pb::Configuration& from, Configuration* to) {
+  to->sites.assign(from.sites().begin(), from.sites().end());
+  for (const pb::LostPlacementRecord& lost : from.lost_placements())
+    to->lost_placements[{uint8_t(lost.replication_n()), uint16_t(lost.partition())}] = lost.epoch();
   to->partitions.reserve(size_t(from.partitions_size()));
   for (const pb::PartitionRecord& p : from.partitions()) {
     Partition partition;
     partition.partition_version = p.partition_version();
-    partition.move_epoch = p.move();
-    partition.owners.assign(p.owners().begin(), p.owners().end());
-    partition.next_owners.assign(p.next().begin(), p.next().end());
     partition.draining_owners.assign(p.draining().begin(), p.draining().end());
-    partition.idempotency_owner_since = p.idempotency_owner_since();
-    for (const pb::HomeRecord& home : p.homes())
-      partition.homes.push_back({uint8_t(home.replication_n()), home.node(), home.epoch()});
+    for (const pb::SitePartitionRecord& record : p.sites()) {
+      SitePartition& site = partition.sites.emplace_back();
+      site.move_epoch = record.move();
+      site.owners.assign(record.owners().begin(), record.owners().end());
+      site.next_owners.assign(record.next().begin(), record.next().end());
+      site.idempotency_owner_since = record.idempotency_owner_since();
+      for (const pb::HomeRecord& home : record.homes())
+        site.homes.push_back({uint8_t(home.replication_n()), home.node(), home.epoch()});
+    }
     to->partitions.push_back(std::move(partition));
   }
 }
@@ -627,6 +722,7 @@ absl::StatusOr<Configuration> from_pb(const pb::Configuration& from) {
   to.cluster_id = from.cluster_id();
   to.previous_checksum = from.previous_checksum();
   to.ring_size = from.ring_size();
+  to.former_clusters.assign(from.former_clusters().begin(), from.former_clusters().end());
   for (const pb::MemberRecord& m : from.members()) {
     if (m.status() > uint32_t(MemberStatus::kRemoved)) {
       return absl::DataLossError("invalid configuration: unknown member status");

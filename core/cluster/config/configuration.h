@@ -1,10 +1,11 @@
 // The cluster configuration: members, partition owners, buckets and users. Configurations are
 // immutable and form a log, numbered by epoch. Configuration e+1 is the result of one operation on
 // configuration e. A node persists a configuration before it uses it (C1, C6).
-// Rules such as C1 are in docs/internals/membership.md, those such as D17 in replication.md, and
-// those such as H1 in homes.md.
+// Rules such as C1 are in docs/internals/membership.md, those such as D17 in replication.md,
+// those such as H1 in homes.md, and those such as S1 in sites.md.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <map>
@@ -55,49 +56,64 @@ struct Member {
   std::string address;  // host:port of its cluster port
   std::string zone;
   MemberStatus status = MemberStatus::kUp;
-  uint64_t admission_epoch = 0;  // the epoch of the configuration that added the member
-  uint64_t nonce = 0;            // the random ID that it sent in its join request
-  std::string disk_id;           // set only for the members that created the cluster
-  Features features;             // the features that its binary last reported
-  bool is_stopping = false;      // it is shutting down, or has not recovered from that yet (H5)
+  uint64_t admission_epoch = 0;     // the epoch of the configuration that added the member
+  uint64_t nonce = 0;               // the random ID that it sent in its join request
+  std::string disk_id;              // set only for the members that created the cluster
+  Features features;                // the features that its binary last reported
+  bool is_stopping = false;         // it is shutting down, or has not recovered from that yet (H5)
+  std::string site = kDefaultSite;  // never changes
   bool operator==(const Member&) const = default;
   VORDB_FIELDS(Member, node, node_id, address, zone, status, admission_epoch, nonce, disk_id,
-               features, is_stopping)
+               features, is_stopping, site)
 };
 
-// The owners (replicas) of one partition. A bucket with n replicas is stored on the first n of
-// `owners`. The partition combined with one value of n is called a placement. While the partition
-// moves to other nodes, the first n of `next_owners` are the pending (future) owners.
-struct Partition {
-  // The epoch of the last change to the owner lists, to Configuration::idempotency_owner() or to a
-  // home.
-  uint64_t partition_version = 0;
+// The owners (replicas) of one partition in one site. A bucket with n replicas is stored on the
+// first n of `owners`. The partition combined with one value of n is called a placement. While the
+// partition moves to other nodes, the first n of `next_owners` are the pending (future) owners. A
+// site that is being added has only pending owners, and one that has left has neither kind.
+struct SitePartition {
   uint64_t move_epoch = 0;  // epoch at which the current move began; 0: not moving
-  std::vector<NodeNumber> owners;
-  std::vector<NodeNumber> next_owners;
-  // Former owners that have not yet reported that they have handed off all their data. They are not
-  // part of any quorum, but garbage collection waits for them, because they may hold data that no
-  // other node has.
-  std::vector<NodeNumber> draining_owners;  // ascending
+  std::vector<NodeNumber> owners = {};
+  std::vector<NodeNumber> next_owners = {};
   // The epoch at which the idempotency owner last changed; 0: never.
   uint64_t idempotency_owner_since = 0;
   // One item per replication factor that has had a Redis database, in ascending order (H1).
   std::vector<Home> homes = {};
 
+  // The owners once the current move, if any, completes.
+  const std::vector<NodeNumber>& target() const { return move_epoch == 0 ? owners : next_owners; }
   const Home* recorded_home(uint8_t n) const {
     for (const Home& home : homes) {
       if (home.n == n) return &home;
     }
     return nullptr;
   }
+  bool operator==(const SitePartition&) const = default;
+  VORDB_FIELDS(SitePartition, move_epoch, owners, next_owners, idempotency_owner_since, homes)
+};
+
+// Each site has its own owners of a partition, but all share its version and handoffs (S1).
+struct Partition {
+  // The epoch of the last change to an owner list, an idempotency owner or a home.
+  uint64_t partition_version = 0;
+  std::vector<SitePartition> sites = {};  // indexed by SiteId
+  // Former owners that have not yet reported that they have handed off all their data. They are not
+  // part of any quorum, but garbage collection waits for them, because they may hold data that no
+  // other node has.
+  std::vector<NodeNumber> draining_owners = {};  // ascending
+
+  bool is_moving() const {
+    return std::any_of(sites.begin(), sites.end(),
+                       [](const SitePartition& site) { return site.move_epoch != 0; });
+  }
   bool operator==(const Partition&) const = default;
-  VORDB_FIELDS(Partition, partition_version, move_epoch, owners, next_owners, draining_owners,
-               idempotency_owner_since, homes)
+  VORDB_FIELDS(Partition, partition_version, sites, draining_owners)
 };
 
 inline constexpr uint8_t kMaxReplication = 9;
 inline constexpr size_t kMaxGrants = 32;  // per user
 inline constexpr size_t kMaxRecentOperations = 32;
+inline constexpr size_t kMaxFormerClusters = 16;
 // The highest member number. Numbers are never reused, so this limits the total number of joins.
 inline constexpr NodeNumber kMaxNodeNumber = 1 << 20;
 
@@ -112,6 +128,8 @@ struct Configuration {
   NodeNumber last_node = 0;        // the highest member number assigned so far
   uint64_t removed_epoch = 0;      // epoch of the last removal of a member
   uint32_t lost_members = 0;       // the number of members that have not handed off all their data
+  // The names of the sites, indexed by SiteId. A new site may take the ID of one without members.
+  std::vector<std::string> sites = {kDefaultSite};
   std::vector<Partition> partitions;
   // Element n - 1 is the epoch at which a bucket first used replication factor n, or 0 if none has.
   std::array<uint64_t, kMaxReplication> replication_since{};
@@ -126,6 +144,11 @@ struct Configuration {
   // Supported by every member that is not leaving or removed. A feature is never disabled.
   Features enabled_features;
   std::vector<User> users;  // ascending by id
+  // The cluster_hash() of each cluster that forced recoveries have replaced, oldest first (F4).
+  std::vector<uint64_t> former_clusters;
+  // The placements of which a forced recovery found no complete replica, with its epoch. Replicas
+  // that were created earlier must be erased (F3).
+  std::map<PlacementId, uint64_t> lost_placements;
 
   const Bucket* bucket(BucketId id) const;  // also finds an unopened database
   const Bucket* bucket(std::string_view name) const;
@@ -143,20 +166,29 @@ struct Configuration {
   bool is_stopping(NodeNumber node) const;  // false for a removed member
   // Whether any member other than `node` has not been removed.
   bool has_other_members(NodeNumber node) const;
+  // Returns kMaxSites if there is no such site or member.
+  SiteId site_named(std::string_view name) const;
+  SiteId site_of(NodeNumber node) const;
+  // The members of a site that have not been removed, in ascending order.
+  std::vector<NodeNumber> site_members(SiteId site) const;
+  // Whether the members that have not been removed are in more than one site.
+  bool has_several_sites() const;
 
   const Partition& partition(PlacementId placement) const {
     return partitions[placement.partition];
   }
-  // The current and pending owners of a placement, in ring order. There are pending owners only
-  // during a move. A removed member stays in these sets until the move that replaces it completes:
-  // it never contributes to a quorum, but the quorum is not lowered (C13).
-  std::span<const NodeNumber> owners(PlacementId placement) const;
-  std::span<const NodeNumber> next_owners(PlacementId placement) const;
+  // Returns an empty value if the placement or the site does not exist.
+  const SitePartition& partition(PlacementId placement, SiteId site) const;
+  // The current and pending owners of a placement in one site, in ring order. There are pending
+  // owners only during a move. A removed member stays in these sets until the move that replaces it
+  // completes: it never contributes to a quorum, but the quorum is not lowered (C13).
+  std::span<const NodeNumber> owners(PlacementId placement, SiteId site) const;
+  std::span<const NodeNumber> next_owners(PlacementId placement, SiteId site) const;
   // The owner that handles requests with idempotency keys: the first that has not been removed, or
   // 0 if there is none (D17).
-  NodeNumber idempotency_owner(PlacementId placement) const;
+  NodeNumber idempotency_owner(PlacementId placement, SiteId site) const;
   // The owner that orders Redis commands (H1). Unless one is recorded, it is the idempotency owner.
-  Home home(PlacementId placement) const;
+  Home home(PlacementId placement, SiteId site) const;
   // Whether the operation with this ID produced one of the last kMaxRecentOperations
   // configurations.
   bool has_applied(uint64_t operation) const;
@@ -165,8 +197,21 @@ struct Configuration {
   void add_bucket(Bucket bucket);
   bool operator==(const Configuration&) const = default;
   VORDB_FIELDS(Configuration, epoch, cluster_id, previous_checksum, ring_size, members, last_node,
-               removed_epoch, lost_members, partitions, replication_since, buckets, bucket_names,
-               unopened_databases, recent_operations, enabled_features, users)
+               removed_epoch, lost_members, sites, partitions, replication_since, buckets,
+               bucket_names, unopened_databases, recent_operations, enabled_features, users,
+               former_clusters, lost_placements)
+};
+
+// The facts about a node's own site that every request needs.
+struct LocalSite {
+  SiteId id = 0;
+  bool is_only_site = true;
+  // Whether the site has owners of every partition. It has not while it is added or removed.
+  bool has_replicas = true;
+
+  static LocalSite of(const Configuration& configuration, NodeNumber node);
+  bool operator==(const LocalSite&) const = default;
+  VORDB_FIELDS(LocalSite, id, is_only_site, has_replicas)
 };
 
 // The epoch of a cluster's first configuration. The ID of a bucket or user is the epoch that
@@ -194,6 +239,8 @@ bool is_successor(const Configuration& current, const Configuration& next);
 
 // Returns the members that are neither leaving nor removed.
 std::vector<const Member*> remaining_members(const Configuration& configuration);
+// Returns the number of such members in a site.
+size_t count_remaining_members(const Configuration& configuration, SiteId site);
 // Returns the features that all remaining members support but that are not enabled yet.
 Features features_to_enable(const Configuration& configuration);
 

@@ -6,7 +6,7 @@ namespace vordb::cluster {
 
 namespace {
 
-void record_home(Partition& partition, const Home& home) {
+void record_home(SitePartition& partition, const Home& home) {
   const auto at = std::partition_point(partition.homes.begin(), partition.homes.end(),
                                        [&](const Home& other) { return other.n < home.n; });
   if (at != partition.homes.end() && at->n == home.n) {
@@ -17,18 +17,18 @@ void record_home(Partition& partition, const Home& home) {
 }
 
 // Nodes that disagree on a home then also disagree on the partition version (C11).
-void move_home(Configuration& next, PlacementId placement, NodeNumber to) {
+void move_home(Configuration& next, PlacementId placement, SiteId site, NodeNumber to) {
   Partition& partition = next.partitions[placement.partition];
-  record_home(partition, {placement.n, to, next.epoch});
+  record_home(partition.sites[site], {placement.n, to, next.epoch});
   partition.partition_version = next.epoch;
 }
 
 // Returns 0 if all owners were removed.
-NodeNumber choose_successor(const Configuration& next, PlacementId placement,
+NodeNumber choose_successor(const Configuration& next, PlacementId placement, SiteId site,
                             absl::FunctionRef<bool(uint16_t, NodeNumber)> is_lagging) {
   NodeNumber best = 0;
   int best_rank = 0;
-  for (const NodeNumber owner : next.owners(placement)) {
+  for (const NodeNumber owner : next.owners(placement, site)) {
     if (!next.is_member(owner)) continue;
     const int rank = 2 * next.is_stopping(owner) + is_lagging(placement.partition, owner);
     if (best != 0 && rank >= best_rank) continue;
@@ -56,12 +56,16 @@ void update_homes(const Configuration& current, Configuration& next,
     const bool has_database = next.has_database(n);
     for (uint32_t p = 0; p < next.partitions.size(); ++p) {
       const PlacementId placement{n, uint16_t(p)};
-      if (!has_database && !next.partitions[p].recorded_home(n)) continue;
-      const Home home = next.home(placement);
-      record_home(next.partitions[p], home);
-      if (next.is_member(home.node) && contains(next.owners(placement), home.node)) continue;
-      const NodeNumber to = choose_successor(next, placement, is_lagging);
-      if (to != current.home(placement).node) move_home(next, placement, to);
+      for (SiteId site = 0; site < next.sites.size(); ++site) {
+        SitePartition& local = next.partitions[p].sites[site];
+        if (!has_database && !local.recorded_home(n)) continue;
+        const Home home = next.home(placement, site);
+        record_home(local, home);
+        if (next.is_member(home.node) && contains(next.owners(placement, site), home.node))
+          continue;
+        const NodeNumber to = choose_successor(next, placement, site, is_lagging);
+        if (to != current.home(placement, site).node) move_home(next, placement, site, to);
+      }
     }
   }
 }
@@ -71,18 +75,20 @@ void update_homes(const Configuration& current, Configuration& next) {
 }
 
 bool is_valid_move(const Configuration& current, const HomeMove& move) {
-  return contains(current.owners(move.placement), move.to) && current.is_member(move.to) &&
-         !current.is_stopping(move.to) && current.home(move.placement).node != move.to &&
+  const SiteId site = current.site_of(move.to);
+  return contains(current.owners(move.placement, site), move.to) && current.is_member(move.to) &&
+         !current.is_stopping(move.to) && current.home(move.placement, site).node != move.to &&
          current.partition(move.placement).partition_version == move.partition_version;
 }
 
-bool allows_claim(const Configuration& current, PlacementId placement) {
+bool allows_claim(const Configuration& current, PlacementId placement, SiteId site) {
   const auto has_stopping = [&](std::span<const NodeNumber> nodes) {
-    return std::any_of(nodes.begin(), nodes.end(),
-                       [&](NodeNumber node) { return current.is_stopping(node); });
+    return std::any_of(nodes.begin(), nodes.end(), [&](NodeNumber node) {
+      return current.is_stopping(node) && current.site_of(node) == site;
+    });
   };
-  return !has_stopping(current.owners(placement)) &&
-         !has_stopping(current.next_owners(placement)) &&
+  return !has_stopping(current.owners(placement, site)) &&
+         !has_stopping(current.next_owners(placement, site)) &&
          !has_stopping(current.partition(placement).draining_owners);
 }
 
@@ -92,8 +98,9 @@ absl::StatusOr<Configuration> stop_member(const Configuration& current, NodeNumb
   Configuration next = with_stop_mark(current, node, true);
   bool has_changed = !current.is_stopping(node);
   for (const HomeMove& move : moves) {
-    if (!is_valid_move(current, move) || current.home(move.placement).node != node) continue;
-    move_home(next, move.placement, move.to);
+    const SiteId site = current.site_of(move.to);
+    if (!is_valid_move(current, move) || current.home(move.placement, site).node != node) continue;
+    move_home(next, move.placement, site, move.to);
     has_changed = true;
   }
   if (!has_changed) return absl::AlreadyExistsError("the member is already stopping");
@@ -111,8 +118,9 @@ absl::StatusOr<Configuration> claim_homes(const Configuration& current,
   Configuration next = successor(current);
   bool has_changed = false;
   for (const HomeMove& move : moves) {
-    if (!is_valid_move(current, move) || !allows_claim(current, move.placement)) continue;
-    move_home(next, move.placement, move.to);
+    const SiteId site = current.site_of(move.to);
+    if (!is_valid_move(current, move) || !allows_claim(current, move.placement, site)) continue;
+    move_home(next, move.placement, site, move.to);
     has_changed = true;
   }
   if (!has_changed) return absl::AlreadyExistsError("the claims are obsolete");

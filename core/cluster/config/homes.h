@@ -1,7 +1,7 @@
 // Functions that change the home replicas in a configuration (H1, H5). The home of a placement is
-// the owner that orders its Redis commands. A member that is shutting down is marked as stopping
-// until it has restarted, and does not become a home meanwhile.
-// Labels such as H1 refer to rules in docs/internals/homes.md.
+// the owner that orders its Redis commands in one site. A member that is shutting down is marked as
+// stopping until it has restarted, and does not become a home meanwhile. Labels such as H1 refer to
+// rules in docs/internals/homes.md.
 #pragma once
 
 #include <cstdint>
@@ -23,8 +23,8 @@ void update_homes(const Configuration& current, Configuration& next);
 
 // Whether the move's partition version is current, and its target is an owner that is not stopping.
 bool is_valid_move(const Configuration& current, const HomeMove& move);
-// Whether no owner, pending owner or draining owner of the placement is stopping.
-bool allows_claim(const Configuration& current, PlacementId placement);
+// Whether no owner, pending owner or draining owner of the placement in the site is stopping.
+bool allows_claim(const Configuration& current, PlacementId placement, SiteId site);
 
 // The three functions below return the next configuration, NotFound for an unknown member, or
 // AlreadyExists if nothing would change. They skip moves that are no longer valid.

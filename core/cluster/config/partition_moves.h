@@ -14,24 +14,32 @@
 
 namespace vordb::cluster {
 
-// Returns the members that may own partitions: those that are up or down.
-std::vector<RingMember> ring_members(const Configuration& configuration);
+// Returns the members of a site that may own partitions: those that are up or down.
+std::vector<RingMember> ring_members(const Configuration& configuration, SiteId site);
 
-// The largest replication_n ever used. A partition has this many owners if there are enough
-// members.
+// The largest replication_n ever used. A partition has this many owners in each site with
+// enough members.
 size_t replication_in_use(const Configuration& configuration);
 
-// Returns the owners that each partition will have once its current move, if any, completes.
+// Returns the owners that each partition will have in all sites once its current moves complete.
 OwnerLists target_owners(const Configuration& configuration);
 
-// Begins to move the partition to the owners in `target`, or redirects its current move to them.
-// Cancels the current move if `target` already owns the partition.
-void move_partition(Configuration& next, uint16_t partition_index, std::vector<NodeNumber> target);
+// Begins to move the site's replicas of the partition to the owners in `target`, or redirects the
+// current move to them. Cancels the current move if `target` already owns the partition.
+void move_partition(Configuration& next, uint16_t partition_index, SiteId site,
+                    std::vector<NodeNumber> target);
 
-// Moves every partition to the owners that assign_owners() selects among the current members. Moves
+// Moves every partition to the owners that assign_owners() selects among the site's members. Moves
 // that already have this target continue. A partition does not move if its replica set is unchanged
 // for every replication factor in use.
-void rebalance(Configuration& next);
+void rebalance(Configuration& next, SiteId site);
+
+// Deletes the owner lists of the sites that have no ring members, so that their owners drain. A
+// list with a remaining member stays until another site has a full set of owners (S5).
+void delete_empty_sites(Configuration& next);
+
+// Lists the node as a former owner that may have data to hand off.
+void add_draining_owner(Partition& partition, NodeNumber node);
 
 // Extends the owner lists after a bucket has raised the largest replication_n above `previous_n`.
 // The new positions hold no data, so nothing moves. Lists shorter than `previous_n` are left
@@ -40,7 +48,7 @@ void rebalance(Configuration& next);
 void extend_owner_lists(Configuration& next, size_t previous_n);
 
 // Promotes the pending owners to owners. Former owners start draining (handing off their data).
-void cut_over(Configuration& next, uint16_t partition);
+void cut_over(Configuration& next, uint16_t partition, SiteId site);
 
 // Stops waiting for handoffs from a member whose disk is lost.
 void stop_draining(Configuration& next, NodeNumber node);

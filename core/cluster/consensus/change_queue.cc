@@ -42,10 +42,6 @@ void ChangeQueue::add(ConfigOperation operation, Requester requester, uint64_t n
   queue_.push_back({std::move(operation), std::move(requester), deadline_us, 0});
 }
 
-void ChangeQueue::wait_for(uint64_t epoch, Requester requester) {
-  decided_changes_.push_back({std::move(requester), std::nullopt, epoch, 0});
-}
-
 ChangeEffects ChangeQueue::advance(const Configuration& current, uint64_t now_us) {
   VORDB_ASSERT(has_next(), "no change is queued");
   ChangeEffects effects;
@@ -98,6 +94,8 @@ void ChangeQueue::finish_first(const absl::Status& status, uint64_t epoch, uint6
   const bool by_operator = change.requester.kind == Requester::Kind::kOperator;
   if (kind == ConfigOperation::Kind::kLeave && by_operator && !decided.rejection)
     decided.leaving_node = change.operation.node;
+  if (kind == ConfigOperation::Kind::kLeaveSite && !decided.rejection)
+    decided.leaving_site = change.operation.site;
   decided_changes_.push_back(std::move(decided));
   respond_to_decided(now_us, effects);
 }
@@ -118,9 +116,9 @@ void ChangeQueue::respond_to_decided(uint64_t now_us, ChangeEffects& effects) {
   const uint64_t epoch = min_shard_epoch();
   for (const DecidedChange& decided : decided_changes_) {
     if (decided.epoch > epoch) continue;
-    if (decided.leaving_node != 0) {
-      pending_leaves_.push_back(
-          {decided.leaving_node, decided.requester, now_us + kLeaveTimeoutUs});
+    if (decided.leaving_node != 0 || !decided.leaving_site.empty()) {
+      pending_leaves_.push_back({decided.leaving_node, decided.requester, now_us + kLeaveTimeoutUs,
+                                 decided.leaving_site});
     } else {
       effects.responses.push_back({decided.requester, decided.rejection});
     }
@@ -164,7 +162,12 @@ ChangeEffects ChangeQueue::abort_all() {
 ChangeEffects ChangeQueue::finish_leaves(const Configuration& current) {
   ChangeEffects effects;
   if (min_shard_epoch() < current.epoch) return effects;
-  const auto has_left = [&](const PendingLeave& leave) { return !current.is_member(leave.node); };
+  const auto has_left = [&](const PendingLeave& leave) {
+    return std::none_of(current.members.begin(), current.members.end(), [&](const Member& m) {
+      return m.site == leave.site ? m.status == MemberStatus::kLeaving
+                                  : m.node == leave.node && m.status != MemberStatus::kRemoved;
+    });
+  };
   for (const PendingLeave& leave : pending_leaves_) {
     if (has_left(leave)) effects.responses.push_back({leave.requester, std::nullopt});
   }

@@ -54,8 +54,6 @@ class ChangeQueue {
 
   // `operation.id` must already be set.
   void add(ConfigOperation operation, Requester requester, uint64_t now_us);
-  // Responds to the requester once `epoch` is in use. For forced changes, which bypass Paxos.
-  void wait_for(uint64_t epoch, Requester requester);
 
   // Whether a change is waiting to be proposed or chosen.
   bool has_next() const { return !queue_.empty(); }
@@ -103,15 +101,17 @@ class ChangeQueue {
   struct DecidedChange {
     Requester requester;
     std::optional<ClientError> rejection;
-    uint64_t epoch = 0;           // all shards must use it before the response is sent
-    NodeNumber leaving_node = 0;  // member that starts leaving; 0: none
-    VORDB_FIELDS(DecidedChange, requester, rejection, epoch, leaving_node)
+    uint64_t epoch = 0;             // all shards must use it before the response is sent
+    NodeNumber leaving_node = 0;    // member that starts leaving; 0: none
+    std::string leaving_site = {};  // likewise, for all members of a site
+    VORDB_FIELDS(DecidedChange, requester, rejection, epoch, leaving_node, leaving_site)
   };
   struct PendingLeave {
     NodeNumber node = 0;
     Requester requester;
     uint64_t deadline_us = 0;
-    VORDB_FIELDS(PendingLeave, node, requester, deadline_us)
+    std::string site = {};  // set instead of `node` if a whole site leaves
+    VORDB_FIELDS(PendingLeave, node, requester, deadline_us, site)
   };
 
   void finish_first(const absl::Status& status, uint64_t epoch, uint64_t now_us,

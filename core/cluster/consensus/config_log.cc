@@ -90,24 +90,6 @@ void ConfigLog::submit_internal(ConfigOperation operation, Context& ctx) {
     submit(std::move(operation), {}, ctx);
 }
 
-// Data that only the other members hold is lost.
-void ConfigLog::force(const Requester& requester, Context& ctx) {
-  if (ctx.node.is_installing()) {
-    const ClientError busy{ErrorCode::kUnavailable, Outcome::kRejected,
-                           "the node is storing a new configuration", "try again"};
-    return respond(requester, busy, ctx);
-  }
-  std::string cluster_id = ctx.config().cluster_id;
-  const uint64_t generation = ctx.env.random.next();
-  for (size_t i = 0; i < 8 && i < cluster_id.size(); ++i) {
-    cluster_id[i] = char(uint8_t(generation >> (8 * i)));
-  }
-  queue_.wait_for(ctx.config().epoch + 1, requester);
-  install(std::make_shared<const Configuration>(
-              force_single_member(ctx.config(), ctx.self(), std::move(cluster_id))),
-          ctx);
-}
-
 // A home that has not learned of the completed handoff still waits for the leaving node (H5).
 void ConfigLog::finish_leaves(Context& ctx) {
   const FailureDetector& detector = ctx.liveness.detector();

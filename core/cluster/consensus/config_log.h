@@ -40,8 +40,6 @@ class ConfigLog {
   void submit(ConfigOperation operation, Requester requester, Context& ctx);
   // Submits an automatic change, unless one of its kind is already queued for the same member.
   void submit_internal(ConfigOperation operation, Context& ctx);
-  // Makes this node the only member of a cluster with a new ID, without consensus (C10).
-  void force(const Requester& requester, Context& ctx);
   const ChangeQueue& queue() const { return queue_; }
   // Completes the leave requests whose removal a majority has stored (C9).
   void finish_leaves(Context& ctx);

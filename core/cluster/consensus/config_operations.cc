@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "core/base/assert.h"
+#include "core/base/host_port.h"
 #include "core/cluster/access/user_changes.h"
 #include "core/cluster/config/homes.h"
 #include "core/cluster/config/partition_moves.h"
@@ -40,13 +41,30 @@ absl::Status check_address_is_free(const std::string& address, const Configurati
   return absl::OkStatus();
 }
 
+// Gives the site an ID unless it has one. Returns false if there are too many sites.
+bool add_site(Configuration& next, const std::string& name) {
+  if (next.site_named(name) != kMaxSites) return true;
+  for (SiteId site = 0; site < next.sites.size(); ++site) {
+    const auto has_no_owners = [&](const Partition& p) { return p.sites[site].target().empty(); };
+    if (!next.site_members(site).empty() ||
+        !std::all_of(next.partitions.begin(), next.partitions.end(), has_no_owners))
+      continue;
+    next.sites[site] = name;
+    return true;
+  }
+  if (next.sites.size() == kMaxSites) return false;
+  next.sites.push_back(name);
+  for (Partition& p : next.partitions) p.sites.emplace_back();
+  return true;
+}
+
 Result admit(const Joiner& joiner, const Configuration& current) {
   if (joiner.ring_size != current.ring_size) {
     return absl::FailedPreconditionError(
         absl::StrCat("the cluster's ring_size is ", current.ring_size, ", not ", joiner.ring_size));
   }
-  if (joiner.node_id.empty() || joiner.address.empty()) {
-    return absl::InvalidArgumentError("a joining node needs a name and an address");
+  if (joiner.node_id.empty() || joiner.address.empty() || !is_node_id(joiner.site)) {
+    return absl::InvalidArgumentError("a joining node needs a name, an address and a site");
   }
   // For a known disk, a retry is a no-op, and a removed disk cannot return.
   for (const Member& m : current.members) {
@@ -68,11 +86,22 @@ Result admit(const Joiner& joiner, const Configuration& current) {
   const Member* previous = member_by_id(current, joiner.node_id);
   if (previous && previous->node != joiner.replaced_node)
     return absl::UnavailableError("another disk with this node name was admitted concurrently");
+  // Its writes may exist only in its own site, which must replace its replicas.
+  if (previous && previous->site != joiner.site) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the member ", joiner.node_id, " belongs to site ", previous->site, ", not ",
+                     joiner.site, "; correct the site setting, or first remove that member"));
+  }
   // An existing member may move to the address of another one that has yet to report its own move.
   if (!previous) {
     if (absl::Status free = check_address_is_free(joiner.address, current); !free.ok()) return free;
   }
   Configuration next = successor(current);
+  if (!add_site(next, joiner.site)) {
+    return absl::FailedPreconditionError(absl::StrCat("the cluster cannot have more than ",
+                                                      int(kMaxSites), " sites; set site to one of ",
+                                                      absl::StrJoin(current.sites, ", ")));
+  }
   // The node has a new disk, so its previous disk is considered lost.
   if (previous) remove_member(next, previous->node);
   Member member;
@@ -80,6 +109,7 @@ Result admit(const Joiner& joiner, const Configuration& current) {
   member.node_id = joiner.node_id;
   member.address = joiner.address;
   member.zone = joiner.zone;
+  member.site = joiner.site;
   member.status = MemberStatus::kJoining;
   member.admission_epoch = next.epoch;
   member.nonce = joiner.nonce;
@@ -99,28 +129,25 @@ Result confirm(NodeNumber node, uint64_t nonce, const Configuration& current) {
   }
   Configuration next = successor(current);
   find(next, node)->status = MemberStatus::kUp;
-  rebalance(next);
+  rebalance(next, next.site_of(node));
   return next;
 }
 
-size_t count_other_ring_members(const Configuration& configuration, NodeNumber node) {
-  size_t count = 0;
-  for (const auto& member : ring_members(configuration)) count += member.node != node;
-  return count;
+bool has_ring_members(const Configuration& configuration) {
+  for (SiteId site = 0; site < configuration.sites.size(); ++site) {
+    if (!ring_members(configuration, site).empty()) return true;
+  }
+  return false;
 }
 
-Result leave(NodeNumber node, bool accept_loss, const Configuration& current) {
-  const Member* member = current.member(node);
-  if (!member) return unknown_member();
-  if (member->status == MemberStatus::kRemoved) return already_removed();
-  if (member->status == MemberStatus::kLeaving) {
-    return absl::AlreadyExistsError("the member is already leaving");
-  }
-  if (count_other_ring_members(current, node) == 0) {
-    return absl::FailedPreconditionError("the last member cannot leave");
-  }
+// `nodes` are members of one site.
+Result leave_members(std::span<const NodeNumber> nodes, bool accept_loss,
+                     const Configuration& current) {
   Configuration next = successor(current);
-  find(next, node)->status = MemberStatus::kLeaving;
+  for (const NodeNumber node : nodes) find(next, node)->status = MemberStatus::kLeaving;
+  if (next.members == current.members)
+    return absl::AlreadyExistsError("the member is already leaving");
+  if (!has_ring_members(next)) return absl::FailedPreconditionError("the last member cannot leave");
   if (const auto buckets = newly_unusable_buckets(current, next);
       !buckets.empty() && !accept_loss) {
     return absl::FailedPreconditionError(
@@ -128,20 +155,30 @@ Result leave(NodeNumber node, bool accept_loss, const Configuration& current) {
                      absl::StrJoin(buckets, ", "),
                      "; add a member first, or set accept_loss (--accept-loss) to proceed"));
   }
-  rebalance(next);
+  rebalance(next, current.site_of(nodes[0]));
   return next;
+}
+
+Result leave(NodeNumber node, bool accept_loss, const Configuration& current) {
+  const Member* member = current.member(node);
+  if (!member) return unknown_member();
+  if (member->status == MemberStatus::kRemoved) return already_removed();
+  return leave_members({&node, 1}, accept_loss, current);
 }
 
 // Two members that leave at the same time could leave a partition with a single owner.
 Result begin_rebuild_leave(NodeNumber node, bool exclusive, const Configuration& current) {
+  if (!current.is_member(node)) return leave(node, true, current);
+  const SiteId site = current.site_of(node);
   for (const Member& m : current.members) {
+    if (current.site_named(m.site) != site) continue;
     const bool stays = m.status == MemberStatus::kUp || m.status == MemberStatus::kRemoved;
     if (m.node == node || stays || (!exclusive && m.status != MemberStatus::kDown)) continue;
     return absl::FailedPreconditionError(
         absl::StrCat(m.node_id, " is ", to_string(m.status), "; the rebuild must wait"));
   }
   for (const Partition& p : current.partitions) {
-    if (p.move_epoch != 0 || (exclusive && !p.draining_owners.empty()))
+    if (p.sites[site].move_epoch != 0 || (exclusive && !p.draining_owners.empty()))
       return absl::FailedPreconditionError("partitions are moving; the rebuild must wait");
   }
   Result next = leave(node, true, current);  // the node returns as a new member
@@ -180,8 +217,9 @@ Result set_status(NodeNumber node, MemberStatus from, MemberStatus to,
   return next;
 }
 
-// Whether any placement has too few remaining owners to hold all acknowledged writes (C25).
-bool loses_data(const Configuration& next) {
+// Whether any placement has too few remaining owners in the site to hold all writes that were
+// acknowledged there (C25).
+bool loses_data(const Configuration& next, SiteId site) {
   for (uint8_t n = 1; n <= kMaxReplication; ++n) {
     const bool used = std::any_of(
         next.buckets.begin(), next.buckets.end(),
@@ -189,10 +227,29 @@ bool loses_data(const Configuration& next) {
     if (!used) continue;
     for (uint32_t p = 0; p < next.ring_size; ++p) {
       const PlacementId id{n, uint16_t(p)};
-      if (handoff_quorum(next, id) < uncapped_handoff_quorum(next, id)) return true;
+      if (!next.owners(id, site).empty() &&
+          handoff_quorum(next, id, site) < uncapped_handoff_quorum(next, id, site))
+        return true;
     }
   }
   return false;
+}
+
+// `nodes` are members of one site.
+Result remove_members(std::span<const NodeNumber> nodes, bool accept_loss,
+                      const Configuration& current) {
+  const SiteId site = current.site_of(nodes[0]);
+  Configuration next = successor(current);
+  for (const NodeNumber node : nodes) remove_member(next, node);
+  if (!has_ring_members(next))
+    return absl::FailedPreconditionError("the last member cannot be removed");
+  if (!accept_loss && loses_data(next, site)) {
+    return absl::FailedPreconditionError(
+        "acknowledged writes may be lost because too few of their owners would remain; set "
+        "accept_loss (--accept-loss) to proceed");
+  }
+  rebalance(next, site);
+  return next;
 }
 
 Result remove(NodeNumber node, bool accept_loss, bool to_be_replaced,
@@ -200,32 +257,34 @@ Result remove(NodeNumber node, bool accept_loss, bool to_be_replaced,
   const Member* member = current.member(node);
   if (!member) return unknown_member();
   if (member->status == MemberStatus::kRemoved) return already_removed();
-  const size_t others = count_other_ring_members(current, node);
-  if (others == 0) return absl::FailedPreconditionError("the last member cannot be removed");
-  size_t width = 0;
-  for (const Partition& p : current.partitions) width = std::max(width, p.owners.size());
+  const SiteId site = current.site_of(node);
+  size_t others = 0, width = 0;
+  for (const RingMember& other : ring_members(current, site)) others += other.node != node;
+  for (const Partition& p : current.partitions)
+    width = std::max(width, p.sites[site].owners.size());
   if (to_be_replaced && others < width) {
     return absl::FailedPreconditionError(
         "no other member can replace this member; add a member first, or use remove instead");
   }
-  Configuration next = successor(current);
-  remove_member(next, node);
-  if (!accept_loss && loses_data(next)) {
-    return absl::FailedPreconditionError(
-        "acknowledged writes may be lost because too few of their owners would remain; set "
-        "accept_loss (--accept-loss) to proceed");
-  }
-  rebalance(next);
-  return next;
+  return remove_members({&node, 1}, accept_loss, current);
+}
+
+Result dissolve_site(const ConfigOperation& operation, const Configuration& current) {
+  const std::vector<NodeNumber> nodes = current.site_members(current.site_named(operation.site));
+  if (nodes.empty()) return absl::NotFoundError("no such site");
+  return operation.kind == ConfigOperation::Kind::kLeaveSite
+             ? leave_members(nodes, operation.accept_loss, current)
+             : remove_members(nodes, operation.accept_loss, current);
 }
 
 Result progress(const ConfigOperation& operation, const Configuration& current) {
   Configuration next = successor(current);
   bool changed = false;
   for (const CompletedMove& completed : operation.completed_moves) {
-    if (completed.partition >= next.ring_size || completed.move_epoch == 0) continue;
-    if (next.partitions[completed.partition].move_epoch != completed.move_epoch) continue;
-    cut_over(next, completed.partition);
+    if (completed.move_epoch == 0 ||
+        next.partition({1, completed.partition}, completed.site).move_epoch != completed.move_epoch)
+      continue;
+    cut_over(next, completed.partition, completed.site);
     changed = true;
   }
   for (const CompletedHandoff& drained : operation.completed_handoffs) {
@@ -325,6 +384,9 @@ Result dispatch_operation(const ConfigOperation& operation, const Configuration&
       return resume_member(current, operation.node);
     case Kind::kClaimHomes:
       return claim_homes(current, operation.home_moves);
+    case Kind::kLeaveSite:
+    case Kind::kRemoveSite:
+      return dissolve_site(operation, current);
   }
   return absl::InvalidArgumentError("unknown operation");
 }
@@ -334,8 +396,11 @@ Result dispatch_operation(const ConfigOperation& operation, const Configuration&
 void update_idempotency_owners(const Configuration& current, Configuration& next) {
   for (uint32_t p = 0; p < next.ring_size; ++p) {
     const PlacementId widest{kMaxReplication, uint16_t(p)};
-    if (current.idempotency_owner(widest) == next.idempotency_owner(widest)) continue;
-    next.partitions[p].idempotency_owner_since = next.partitions[p].partition_version = next.epoch;
+    Partition& partition = next.partitions[p];
+    for (SiteId site = 0; site < next.sites.size(); ++site) {
+      if (current.idempotency_owner(widest, site) != next.idempotency_owner(widest, site))
+        partition.sites[site].idempotency_owner_since = partition.partition_version = next.epoch;
+    }
   }
 }
 
@@ -356,6 +421,7 @@ absl::StatusOr<Configuration> apply(const ConfigOperation& operation,
   VORDB_ASSERT(next->epoch == current.epoch + 1 && next->cluster_id == current.cluster_id,
                "an operation must append one entry to its cluster's log (C1)");
   VORDB_ASSERT(next->last_node >= current.last_node, "member numbers would be reused (C3)");
+  delete_empty_sites(*next);
   update_idempotency_owners(current, *next);
   update_homes(current, *next, [&](uint16_t partition, NodeNumber owner) {
     return std::any_of(operation.completed_moves.begin(), operation.completed_moves.end(),
@@ -369,23 +435,35 @@ absl::StatusOr<Configuration> apply(const ConfigOperation& operation,
   return next;
 }
 
-Configuration force_single_member(const Configuration& current, NodeNumber node,
-                                  std::string cluster_id) {
-  VORDB_ASSERT(current.is_member(node), "only a member can be forced");
+Configuration force_members(const Configuration& current, std::span<const NodeNumber> survivors,
+                            std::span<const PlacementId> lost, std::string cluster_id) {
   Configuration next = successor(current);
   next.epoch = current.epoch + kForcedEpochSkip;
   next.cluster_id = std::move(cluster_id);
   for (const Member& m : current.members) {
-    if (m.node != node && m.status != MemberStatus::kRemoved) remove_member(next, m.node);
+    if (!contains(survivors, m.node) && m.status != MemberStatus::kRemoved)
+      remove_member(next, m.node);
   }
-  find(next, node)->status = MemberStatus::kUp;
-  for (Partition& p : next.partitions) {
-    p.owners = {node};
-    p.next_owners.clear();
-    p.draining_owners.clear();
-    p.move_epoch = 0;
-    p.partition_version = next.epoch;
+  for (const NodeNumber node : survivors) {
+    VORDB_ASSERT(current.is_member(node), "only a member can be forced");
+    find(next, node)->status = MemberStatus::kUp;
   }
+  for (SiteId site = 0; site < next.sites.size(); ++site) rebalance(next, site);
+  delete_empty_sites(next);
+  for (uint32_t p = 0; p < next.ring_size; ++p) {
+    Partition& partition = next.partitions[p];
+    partition.partition_version = next.epoch;
+    if (survivors.size() == 1) {
+      // A single survivor has nothing to wait for.
+      const SiteId site = next.site_of(survivors[0]);
+      if (partition.sites[site].move_epoch != 0) cut_over(next, uint16_t(p), site);
+      partition.draining_owners.clear();
+    } else {
+      // A survivor may have data under a role that `current` no longer records.
+      for (const NodeNumber node : survivors) add_draining_owner(partition, node);
+    }
+  }
+  for (const PlacementId placement : lost) next.lost_placements[placement] = next.epoch;
   update_idempotency_owners(current, next);
   update_homes(current, next);
   return next;
@@ -397,12 +475,15 @@ bool can_be_displaced(const Configuration& configuration) {
 
 std::vector<std::string> newly_unusable_buckets(const Configuration& current,
                                                 const Configuration& next) {
-  const size_t before = ring_members(current).size();
-  const size_t after = ring_members(next).size();
   std::vector<std::string> names;
   for (const auto& [id, bucket] : next.buckets) {
     const size_t quorum = std::max(bucket.config.read_quorum, bucket.config.write_quorum);
-    if (after < quorum && quorum <= before) names.push_back(bucket.config.name);
+    for (SiteId site = 0; site < next.sites.size(); ++site) {
+      const size_t after = ring_members(next, site).size();
+      if (after == 0 || after >= quorum || quorum > ring_members(current, site).size()) continue;
+      names.push_back(bucket.config.name);
+      break;
+    }
   }
   return names;
 }
@@ -414,23 +495,43 @@ const Member* member_by_id(const Configuration& configuration, std::string_view 
   return nullptr;
 }
 
+Plan effects_of_change(const Configuration& current, const Configuration& next) {
+  Plan result;
+  result.unusable_buckets = newly_unusable_buckets(current, next);
+  const OwnerLists from = target_owners(current);
+  const OwnerLists to = target_owners(next);
+  for (size_t p = 0; p < from.size(); ++p) {
+    if (from[p] != to[p]) result.moves.push_back({uint16_t(p), from[p], to[p]});
+  }
+  return result;
+}
+
 absl::StatusOr<Plan> plan(const Configuration& configuration, PlannedChange change,
-                          std::string_view node_id, std::string_view zone) {
+                          std::string_view node_id, std::string_view zone, std::string_view site) {
   const Member* member = member_by_id(configuration, node_id);
-  if (change != PlannedChange::kJoin && !member) return unknown_member();
+  if (change != PlannedChange::kJoin && !member && !node_id.empty()) return unknown_member();
   ConfigOperation operation;
   Configuration current = configuration;
   if (change == PlannedChange::kJoin) {
     ConfigOperation admission;
     admission.kind = ConfigOperation::Kind::kAdmit;
-    admission.joiner = {std::string(node_id),     "planned:1", std::string(zone),
-                        configuration.ring_size,  0,           configuration.enabled_features,
-                        member ? member->node : 0};
+    admission.joiner = {std::string(node_id),
+                        "planned:1",
+                        std::string(zone),
+                        configuration.ring_size,
+                        0,
+                        configuration.enabled_features,
+                        member ? member->node : 0,
+                        std::string(site)};
     Result admitted = apply(admission, configuration);
     if (!admitted.ok()) return admitted.status();
     current = *std::move(admitted);
     operation.kind = ConfigOperation::Kind::kConfirm;
     operation.node = current.last_node;
+  } else if (!member) {
+    operation.kind = change == PlannedChange::kLeave ? ConfigOperation::Kind::kLeaveSite
+                                                     : ConfigOperation::Kind::kRemoveSite;
+    operation.site = site;
   } else {
     operation.kind = change == PlannedChange::kLeave     ? ConfigOperation::Kind::kLeave
                      : change == PlannedChange::kReplace ? ConfigOperation::Kind::kReplace
@@ -438,21 +539,15 @@ absl::StatusOr<Plan> plan(const Configuration& configuration, PlannedChange chan
     operation.node = member->node;
   }
   Plan result;
-  Result next = change == PlannedChange::kForce
-                    ? force_single_member(current, member->node, current.cluster_id)
-                    : apply(operation, current);
+  Result next = apply(operation, current);
   if (absl::IsFailedPrecondition(next.status())) {
-    result.needs_accept_loss = operation.accept_loss = true;
+    operation.accept_loss = true;
     next = apply(operation, current);
   }
   if (change == PlannedChange::kLeave && absl::IsAlreadyExists(next.status())) return result;
   if (!next.ok()) return next.status();
-  result.unusable_buckets = newly_unusable_buckets(configuration, *next);
-  const OwnerLists from = target_owners(configuration);
-  const OwnerLists to = target_owners(*next);
-  for (size_t p = 0; p < from.size(); ++p) {
-    if (from[p] != to[p]) result.moves.push_back({uint16_t(p), from[p], to[p]});
-  }
+  result = effects_of_change(configuration, *next);
+  result.needs_accept_loss = operation.accept_loss;
   return result;
 }
 
@@ -484,48 +579,60 @@ Quorums quorums_of(const Configuration& configuration, PlacementId placement) {
 
 }  // namespace
 
-size_t uncapped_handoff_quorum(const Configuration& configuration, PlacementId placement) {
-  const size_t owners = configuration.owners(placement).size();
+bool has_other_replicas(const Configuration& configuration, PlacementId placement,
+                        NodeNumber node) {
+  const auto has_other = [&](std::span<const NodeNumber> nodes) {
+    return std::any_of(nodes.begin(), nodes.end(), [&](NodeNumber other) {
+      return other != node && configuration.is_member(other);
+    });
+  };
+  for (SiteId site = 0; site < configuration.sites.size(); ++site) {
+    if (has_other(configuration.owners(placement, site)) ||
+        has_other(configuration.next_owners(placement, site)))
+      return true;
+  }
+  return !configuration.partition(placement).draining_owners.empty();
+}
+
+size_t uncapped_handoff_quorum(const Configuration& configuration, PlacementId placement,
+                               SiteId site) {
+  const size_t owners = configuration.owners(placement, site).size();
   const size_t needed = min_to_overlap(quorums_of(configuration, placement).lowest, owners);
   return std::clamp<size_t>(needed, 1, std::max<size_t>(owners, 1));
 }
 
-size_t handoff_quorum(const Configuration& configuration, PlacementId placement) {
-  const auto owners = configuration.owners(placement);
+size_t handoff_quorum(const Configuration& configuration, PlacementId placement, SiteId site) {
+  const auto owners = configuration.owners(placement, site);
   const auto remaining = std::count_if(
       owners.begin(), owners.end(), [&](NodeNumber node) { return configuration.is_member(node); });
-  return std::min(uncapped_handoff_quorum(configuration, placement), size_t(remaining));
+  return std::min(uncapped_handoff_quorum(configuration, placement, site), size_t(remaining));
 }
 
-size_t cutover_quorum(const Configuration& configuration, PlacementId placement) {
-  const size_t owners = configuration.next_owners(placement).size();
+size_t cutover_quorum(const Configuration& configuration, PlacementId placement, SiteId site) {
+  const size_t owners = configuration.next_owners(placement, site).size();
   const Quorums quorums = quorums_of(configuration, placement);
   const size_t needed =
       std::max(quorums.highest_write, min_to_overlap(quorums.lowest_read, owners));
   return std::clamp<size_t>(needed, 1, std::max<size_t>(owners, 1));
 }
 
-bool has_cutover_quorum(const Configuration& configuration, uint16_t partition,
+bool has_cutover_quorum(const Configuration& configuration, uint16_t partition, SiteId site,
                         const IsCaughtUp& is_caught_up) {
   for (uint8_t n = 1; n <= kMaxReplication; ++n) {
     if (configuration.replication_since[n - 1] == 0) continue;
     const PlacementId placement{n, partition};
     size_t remaining = 0, caught_up = 0;
     NodeNumber last = 0;
-    for (const NodeNumber node : configuration.next_owners(placement)) {
+    for (const NodeNumber node : configuration.next_owners(placement, site)) {
       if (!configuration.is_member(node)) continue;
       ++remaining;
       last = node;
       caught_up += is_caught_up(node, placement);
     }
     // A sole remaining owner has no other replica to catch up from.
-    const auto owners = configuration.owners(placement);
-    const bool is_sole_owner = remaining == 1 &&
-                               configuration.partition(placement).draining_owners.empty() &&
-                               std::all_of(owners.begin(), owners.end(), [&](NodeNumber node) {
-                                 return node == last || !configuration.is_member(node);
-                               });
-    if (!is_sole_owner && caught_up < cutover_quorum(configuration, placement)) return false;
+    const bool is_sole_owner =
+        remaining == 1 && !has_other_replicas(configuration, placement, last);
+    if (!is_sole_owner && caught_up < cutover_quorum(configuration, placement, site)) return false;
   }
   return true;
 }

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,18 +19,22 @@ namespace vordb::cluster {
 
 // Returns how many current owners a pending owner must copy from to have every acknowledged write
 // and count as caught up (q in C18). The result covers all buckets of the placement (a partition at
-// one replication factor). It is capped at the number of owners that have not been removed, which
-// matters after an operator has accepted data loss.
-size_t handoff_quorum(const Configuration& configuration, PlacementId placement);
+// one replication factor) in one site. It is capped at the number of owners that have not been
+// removed, which matters after an operator has accepted data loss.
+size_t handoff_quorum(const Configuration& configuration, PlacementId placement, SiteId site);
 // Like handoff_quorum(), but without the cap.
-size_t uncapped_handoff_quorum(const Configuration& configuration, PlacementId placement);
+size_t uncapped_handoff_quorum(const Configuration& configuration, PlacementId placement,
+                               SiteId site);
 
 // The number of pending owners that must be caught up before they become owners (the cutover, C20).
-size_t cutover_quorum(const Configuration& configuration, PlacementId placement);
+size_t cutover_quorum(const Configuration& configuration, PlacementId placement, SiteId site);
 using IsCaughtUp = std::function<bool(NodeNumber node, PlacementId placement)>;
 // Whether cutover_quorum() pending owners are caught up, for each replication factor in use.
-bool has_cutover_quorum(const Configuration& configuration, uint16_t partition,
+bool has_cutover_quorum(const Configuration& configuration, uint16_t partition, SiteId site,
                         const IsCaughtUp& is_caught_up);
+
+// Whether any member other than `node`, in any site, may have a replica of the placement.
+bool has_other_replicas(const Configuration& configuration, PlacementId placement, NodeNumber node);
 
 // A node that asks to join the cluster.
 struct Joiner {
@@ -40,7 +45,8 @@ struct Joiner {
   uint64_t nonce = 0;  // identifies the disk
   Features features;
   NodeNumber replaced_node = 0;  // the lost member with the same name; 0: none
-  VORDB_FIELDS(Joiner, node_id, address, zone, ring_size, nonce, features, replaced_node)
+  std::string site = kDefaultSite;
+  VORDB_FIELDS(Joiner, node_id, address, zone, ring_size, nonce, features, replaced_node, site)
 };
 
 // A partition move whose pending owners are ready to become the owners.
@@ -48,8 +54,9 @@ struct CompletedMove {
   uint16_t partition = 0;
   uint64_t move_epoch = 0;
   std::vector<NodeNumber> lagging_owners = {};  // the pending owners that are not caught up
+  SiteId site = 0;
   bool operator==(const CompletedMove&) const = default;
-  VORDB_FIELDS(CompletedMove, partition, move_epoch, lagging_owners)
+  VORDB_FIELDS(CompletedMove, partition, move_epoch, lagging_owners, site)
 };
 
 // As of `epoch`, `node` has handed off and deleted its data of the partition.
@@ -83,6 +90,8 @@ struct ConfigOperation {
     kStop,             // marks `node` as stopping, and applies its `home_moves`
     kResume,           // clears that mark
     kClaimHomes,       // applies the `home_moves` to `node`
+    kLeaveSite,        // like kLeave, for all members of `site`
+    kRemoveSite,       // like kRemove, for all members of `site`
   };
   Kind kind = Kind::kProgress;
   uint64_t id = 0;  // a random ID that stays the same when the operation is retried
@@ -94,13 +103,14 @@ struct ConfigOperation {
   bool is_exclusive = false;  // fail if another member is joining or leaving
   std::string address;
   std::string zone;
+  std::string site;
   Features features;
   std::vector<CompletedMove> completed_moves;
   std::vector<CompletedHandoff> completed_handoffs;
   std::vector<HomeMove> home_moves;
   UserChange user;
   VORDB_FIELDS(ConfigOperation, kind, id, bucket, joiner, node, nonce, accept_loss, is_exclusive,
-               address, zone, features, completed_moves, completed_handoffs, home_moves, user)
+               address, zone, site, features, completed_moves, completed_handoffs, home_moves, user)
 };
 
 // Returns the next configuration, or:
@@ -116,17 +126,18 @@ void remove_member(Configuration& next, NodeNumber node);
 // The number of epochs that a forced change skips. The other members may have chosen epochs unknown
 // to this one, and bucket IDs, which are epochs, must not be reused (C26).
 inline constexpr uint64_t kForcedEpochSkip = 1 << 20;
-// Returns a configuration with a new cluster ID and `node` as the only member. Data that only the
-// other members hold is lost (C10). This is not part of apply(), because it bypasses consensus.
-Configuration force_single_member(const Configuration& current, NodeNumber node,
-                                  std::string cluster_id);
+// Returns a configuration with a new cluster ID in which only `survivors` are members. Data that
+// only the other members hold is lost (C10, F1), and so are all replicas of the `lost` placements
+// (F3). This is not part of apply(), because it bypasses consensus.
+Configuration force_members(const Configuration& current, std::span<const NodeNumber> survivors,
+                            std::span<const PlacementId> lost, std::string cluster_id);
 
 // Whether this is a cluster that a node with a lost disk may have created by accident: it has never
 // had a second member, and was not forced (C37).
 bool can_be_displaced(const Configuration& configuration);
 
 // Returns the names of the buckets whose read or write quorum can be met by the members that own
-// partitions in `current`, but not by those in `next`.
+// partitions in `current`, but not by those in `next`. Sites that `next` dissolves do not count.
 std::vector<std::string> newly_unusable_buckets(const Configuration& current,
                                                 const Configuration& next);
 
@@ -144,10 +155,14 @@ struct Plan {
   std::vector<std::string> unusable_buckets;  // see newly_unusable_buckets()
   bool needs_accept_loss = false;
 };
-enum class PlannedChange : uint8_t { kJoin, kLeave, kRemove, kReplace, kForce };
+// Returns the effects of going from `current` to `next`, once all moves have completed.
+Plan effects_of_change(const Configuration& current, const Configuration& next);
+enum class PlannedChange : uint8_t { kJoin, kLeave, kRemove, kReplace };
 // Performs a dry run of a membership change, as if with `accept_loss`. Returns its effects, or the
-// error of apply(). `zone` applies to kJoin only.
+// error of apply(). `zone` applies to kJoin only. `site` is that of the joining node, or, without a
+// `node_id`, the site that leaves or is removed.
 absl::StatusOr<Plan> plan(const Configuration& configuration, PlannedChange change,
-                          std::string_view node_id, std::string_view zone);
+                          std::string_view node_id, std::string_view zone,
+                          std::string_view site = kDefaultSite);
 
 }  // namespace vordb::cluster

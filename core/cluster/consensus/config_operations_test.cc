@@ -65,7 +65,8 @@ Configuration settled(Configuration current) {
     ConfigOperation progress = make_operation(ConfigOperation::Kind::kProgress, 0);
     for (uint16_t p = 0; p < kRing; ++p) {
       const Partition& partition = current.partitions[p];
-      if (partition.move_epoch != 0) progress.completed_moves.push_back({p, partition.move_epoch});
+      if (partition.sites[0].move_epoch != 0)
+        progress.completed_moves.push_back({p, partition.sites[0].move_epoch});
       for (const NodeNumber node : partition.draining_owners) {
         progress.completed_handoffs.push_back({node, p, current.epoch});
       }
@@ -99,7 +100,7 @@ TEST_CASE("operations: a joiner has no partitions and no vote until it is confir
   REQUIRE(admitted.member(2));
   CHECK(admitted.member(2)->status == MemberStatus::kJoining);
   CHECK(admitted.member(2)->admission_epoch == admitted.epoch);
-  for (const Partition& p : admitted.partitions) CHECK(p.move_epoch == 0);
+  for (const Partition& p : admitted.partitions) CHECK(p.sites[0].move_epoch == 0);
   CHECK(error_of(admission("n2", 7), admitted) == absl::StatusCode::kAlreadyExists);
 
   ConfigOperation confirm = make_operation(ConfigOperation::Kind::kConfirm, 2);
@@ -108,9 +109,9 @@ TEST_CASE("operations: a joiner has no partitions and no vote until it is confir
   confirm.nonce = 7;
   const Configuration up = must_apply(confirm, admitted);
   for (const Partition& p : up.partitions) {
-    CHECK(p.owners == std::vector<NodeNumber>{1});
-    CHECK(set_of(p.next_owners) == std::set<NodeNumber>{1, 2});
-    CHECK(p.move_epoch == up.epoch);
+    CHECK(p.sites[0].owners == std::vector<NodeNumber>{1});
+    CHECK(set_of(p.sites[0].next_owners) == std::set<NodeNumber>{1, 2});
+    CHECK(p.sites[0].move_epoch == up.epoch);
     CHECK(p.partition_version == up.epoch);
   }
   CHECK(error_of(confirm, up) == absl::StatusCode::kAlreadyExists);
@@ -162,12 +163,12 @@ TEST_CASE("operations: a node with a new disk is a new member that replaces the 
   confirm.nonce = 99;
   const Configuration up = must_apply(confirm, admitted);
   for (const Partition& p : up.partitions) {
-    CHECK(set_of(p.owners) == std::set<NodeNumber>{1, 2, 3});
-    CHECK(set_of(p.next_owners) == std::set<NodeNumber>{1, 3, 4});
+    CHECK(set_of(p.sites[0].owners) == std::set<NodeNumber>{1, 2, 3});
+    CHECK(set_of(p.sites[0].next_owners) == std::set<NodeNumber>{1, 3, 4});
   }
   const Configuration finished = settled(up);
   for (const Partition& p : finished.partitions) {
-    CHECK(set_of(p.owners) == std::set<NodeNumber>{1, 3, 4});
+    CHECK(set_of(p.sites[0].owners) == std::set<NodeNumber>{1, 3, 4});
     CHECK(p.draining_owners.empty());  // the lost disk has nothing to hand off
   }
   // The previous disk is permanently excluded.
@@ -187,19 +188,19 @@ TEST_CASE("operations: silent members block only moves of partitions in which th
 TEST_CASE("operations: a cutover belongs to one move and leaves the old owners draining") {
   const Configuration up = joined(cluster_of(3), "n4", 1004);
   uint16_t moving = 0;
-  while (up.partitions[moving].move_epoch == 0) ++moving;
+  while (up.partitions[moving].sites[0].move_epoch == 0) ++moving;
   ConfigOperation stale = make_operation(ConfigOperation::Kind::kProgress, 0);
-  stale.completed_moves.push_back({moving, up.partitions[moving].move_epoch - 1});
+  stale.completed_moves.push_back({moving, up.partitions[moving].sites[0].move_epoch - 1});
   CHECK(error_of(stale, up) == absl::StatusCode::kAlreadyExists);
   ConfigOperation cutover = make_operation(ConfigOperation::Kind::kProgress, 0);
-  cutover.completed_moves.push_back({moving, up.partitions[moving].move_epoch});
+  cutover.completed_moves.push_back({moving, up.partitions[moving].sites[0].move_epoch});
   const Configuration next = must_apply(cutover, up);
   const Partition& p = next.partitions[moving];
-  CHECK(p.owners == up.partitions[moving].next_owners);
-  CHECK(p.move_epoch == 0);
+  CHECK(p.sites[0].owners == up.partitions[moving].sites[0].next_owners);
+  CHECK(p.sites[0].move_epoch == 0);
   CHECK(p.partition_version == next.epoch);
   REQUIRE(p.draining_owners.size() == 1);
-  CHECK_FALSE(set_of(p.owners).contains(p.draining_owners[0]));
+  CHECK_FALSE(set_of(p.sites[0].owners).contains(p.draining_owners[0]));
   // A report that predates the cutover does not cover the handoff that the cutover requires.
   ConfigOperation drained = make_operation(ConfigOperation::Kind::kProgress, 0);
   drained.completed_handoffs.push_back({p.draining_owners[0], moving, up.epoch});
@@ -214,10 +215,10 @@ TEST_CASE("operations: removing a pending owner retargets the move") {
   ConfigOperation removal = make_operation(ConfigOperation::Kind::kRemove, 4);
   const Configuration next = must_apply(removal, up);
   for (uint32_t p = 0; p < kRing; ++p) {
-    CHECK_FALSE(set_of(next.partitions[p].next_owners).contains(4));
-    CHECK_FALSE(set_of(next.partitions[p].owners).contains(4));
-    if (!set_of(up.partitions[p].next_owners).contains(4)) continue;
-    CHECK(next.partitions[p].move_epoch != up.partitions[p].move_epoch);
+    CHECK_FALSE(set_of(next.partitions[p].sites[0].next_owners).contains(4));
+    CHECK_FALSE(set_of(next.partitions[p].sites[0].owners).contains(4));
+    if (!set_of(up.partitions[p].sites[0].next_owners).contains(4)) continue;
+    CHECK(next.partitions[p].sites[0].move_epoch != up.partitions[p].sites[0].move_epoch);
     CHECK(next.partitions[p].partition_version == next.epoch);
   }
 }
@@ -234,7 +235,7 @@ TEST_CASE("operations: a leave finishes only when the member has no role in any 
   CHECK_FALSE(has_role_in_ring(drained, 1));
   const Configuration left = must_apply(finish, drained);
   CHECK_FALSE(left.is_member(1));
-  for (const Partition& p : left.partitions) CHECK(p.owners.size() == 3);
+  for (const Partition& p : left.partitions) CHECK(p.sites[0].owners.size() == 3);
   CHECK(error_of(make_operation(ConfigOperation::Kind::kLeave, 1), single_node()) ==
         absl::StatusCode::kFailedPrecondition);
 }
@@ -247,11 +248,11 @@ TEST_CASE("operations: a removal that could lose acknowledged writes requires ac
   another.accept_loss = true;
   const Configuration one = must_apply(another, two);
   for (const Partition& p : one.partitions) {
-    CHECK(p.owners.size() == 3);  // quorums are not lowered during the move
-    CHECK(p.next_owners == std::vector<NodeNumber>{1});
+    CHECK(p.sites[0].owners.size() == 3);  // quorums are not lowered during the move
+    CHECK(p.sites[0].next_owners == std::vector<NodeNumber>{1});
   }
-  CHECK(handoff_quorum(one, {3, 0}) == 1);
-  CHECK(uncapped_handoff_quorum(one, {3, 0}) == 2);
+  CHECK(handoff_quorum(one, {3, 0}, 0) == 1);
+  CHECK(uncapped_handoff_quorum(one, {3, 0}, 0) == 2);
   another.node = 1;
   CHECK(error_of(another, one) == absl::StatusCode::kFailedPrecondition);
   CHECK(error_of(make_operation(ConfigOperation::Kind::kReplace, 3), three) ==
@@ -274,8 +275,8 @@ TEST_CASE("operations: a member can be marked down and up again") {
 
 TEST_CASE("operations: overlapping bucket quorums determine the handoff and cutover quorums") {
   Configuration c = cluster_of(4);
-  CHECK(handoff_quorum(c, {3, 0}) == 2);
-  CHECK(handoff_quorum(c, {1, 0}) == 1);
+  CHECK(handoff_quorum(c, {3, 0}, 0) == 2);
+  CHECK(handoff_quorum(c, {1, 0}, 0) == 1);
   const auto with = [&](uint8_t w, uint8_t r) {
     ConfigOperation create = make_operation(ConfigOperation::Kind::kCreateBucket, 0);
     create.bucket.name = "b";
@@ -283,16 +284,16 @@ TEST_CASE("operations: overlapping bucket quorums determine the handoff and cuto
     create.bucket.read_quorum = r;
     return must_apply(create, c);
   };
-  CHECK(handoff_quorum(with(3, 3), {3, 0}) == 2);
-  CHECK(handoff_quorum(with(2, 1), {3, 0}) == 2);
-  CHECK(handoff_quorum(with(1, 3), {3, 0}) == 3);
-  CHECK(handoff_quorum(with(3, 1), {3, 0}) == 3);
+  CHECK(handoff_quorum(with(3, 3), {3, 0}, 0) == 2);
+  CHECK(handoff_quorum(with(2, 1), {3, 0}, 0) == 2);
+  CHECK(handoff_quorum(with(1, 3), {3, 0}, 0) == 3);
+  CHECK(handoff_quorum(with(3, 1), {3, 0}, 0) == 3);
   Configuration moving = joined(with(3, 1), "n5", 1005);
   uint16_t p = 0;
-  while (moving.partitions[p].move_epoch == 0) ++p;
-  CHECK(cutover_quorum(moving, {3, p}) == 3);
+  while (moving.partitions[p].sites[0].move_epoch == 0) ++p;
+  CHECK(cutover_quorum(moving, {3, p}, 0) == 3);
   moving = joined(c, "n5", 1005);
-  CHECK(cutover_quorum(moving, {3, p}) == 2);
+  CHECK(cutover_quorum(moving, {3, p}, 0) == 2);
 }
 
 TEST_CASE("operations: a higher replication_n extends the owner lists without moving data") {
@@ -302,15 +303,16 @@ TEST_CASE("operations: a higher replication_n extends the owner lists without mo
   create.bucket.replication_n = 5;
   const Configuration next = must_apply(create, six);
   for (uint32_t p = 0; p < kRing; ++p) {
-    CHECK(next.partitions[p].owners.size() == 5);
-    CHECK(next.partitions[p].move_epoch == 0);
-    CHECK(std::equal(six.partitions[p].owners.begin(), six.partitions[p].owners.end(),
-                     next.partitions[p].owners.begin()));
+    CHECK(next.partitions[p].sites[0].owners.size() == 5);
+    CHECK(next.partitions[p].sites[0].move_epoch == 0);
+    CHECK(std::equal(six.partitions[p].sites[0].owners.begin(),
+                     six.partitions[p].sites[0].owners.end(),
+                     next.partitions[p].sites[0].owners.begin()));
   }
   // Positions that a current move will fill are not new.
   const Configuration growing = joined(single_node(), "n2", 5);
   const Configuration wide = must_apply(create, growing);
-  for (const Partition& p : wide.partitions) CHECK(p.owners == std::vector<NodeNumber>{1});
+  for (const Partition& p : wide.partitions) CHECK(p.sites[0].owners == std::vector<NodeNumber>{1});
 }
 
 TEST_CASE("operations: a plan lists the moves without changing the configuration") {
@@ -364,8 +366,8 @@ TEST_CASE("operations: random sequences keep every configuration valid and settl
         default:
           for (uint16_t p = 0; p < kRing; ++p) {
             const Partition& partition = current.partitions[p];
-            if (partition.move_epoch != 0 && below(2) == 0) {
-              operation.completed_moves.push_back({p, partition.move_epoch});
+            if (partition.sites[0].move_epoch != 0 && below(2) == 0) {
+              operation.completed_moves.push_back({p, partition.sites[0].move_epoch});
             }
             for (const NodeNumber node : partition.draining_owners) {
               if (below(2) == 0) operation.completed_handoffs.push_back({node, p, current.epoch});
@@ -378,8 +380,8 @@ TEST_CASE("operations: random sequences keep every configuration valid and settl
       INFO(valid.message());
       REQUIRE(valid.ok());
       for (uint16_t p = 0; p < kRing; ++p) {
-        if (current.idempotency_owner({kMaxReplication, p}) ==
-            next->idempotency_owner({kMaxReplication, p}))
+        if (current.idempotency_owner({kMaxReplication, p}, 0) ==
+            next->idempotency_owner({kMaxReplication, p}, 0))
           continue;
         REQUIRE(next->partitions[p].partition_version == next->epoch);
       }
@@ -387,7 +389,7 @@ TEST_CASE("operations: random sequences keep every configuration valid and settl
     }
     current = settled(current);
     for (const Partition& p : current.partitions) {
-      CHECK(p.move_epoch == 0);
+      CHECK(p.sites[0].move_epoch == 0);
       CHECK(p.draining_owners.empty());
     }
   }

@@ -1,5 +1,6 @@
 #include "core/cluster/identity/outsiders.h"
 
+#include <algorithm>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
@@ -39,13 +40,30 @@ bool reaches_majority(const Context& ctx) {
   return has_acceptor_majority(ctx.config(), reachable);
 }
 
+// Returns true if the sender is a member that a forced recovery has removed, and notifies it. It
+// could otherwise go on acknowledging writes that never merge (F4).
+bool notify_former_member(const pb::PeerMessage& message, Context& ctx) {
+  const std::vector<uint64_t>& former = ctx.config().former_clusters;
+  const Member* sender = ctx.config().member(message.from_node());
+  if (!sender || sender->status != MemberStatus::kRemoved ||
+      std::find(former.begin(), former.end(), message.cluster()) == former.end())
+    return false;
+  const pb::ClusterMessage& received = message.cluster_message();
+  if (!received.has_handshake()) return true;  // these are sent to all unresponsive members
+  pb::ClusterMessage body;
+  body.mutable_force_notice()->set_former_cluster(message.cluster());
+  body.mutable_force_notice()->set_member_nonce(sender->nonce);
+  ctx.send_to(received.handshake().address(), std::move(body));
+  return true;
+}
+
 }  // namespace
 
 // ---- Another cluster (C37)
 
 void Outsiders::receive_foreign(const pb::PeerMessage& message, NodeNumber addressee,
                                 Context& ctx) {
-  if (!ctx.node.is_member()) return;
+  if (!ctx.node.is_member() || notify_former_member(message, ctx)) return;
   if (message.cluster_message().has_heartbeat()) {
     tracker_.record(message.cluster(), message.from_node(), ctx.now_us());
     return update_displacement(ctx);
@@ -74,6 +92,24 @@ void Outsiders::receive_foreign(const pb::PeerMessage& message, NodeNumber addre
   put_node(record, &batch);
   ctx.node.store(std::move(batch), WriteKind::kOther, ctx.env.disk);
   displace(witness, ctx);
+}
+
+void Outsiders::receive_notice(NodeNumber from, const pb::ForceNotice& notice, Context& ctx) {
+  // An installation is the admission to another cluster, or the forced recovery of this node.
+  if (is_superseded() || !ctx.node.is_member() || ctx.node.is_installing() ||
+      notice.former_cluster() != ctx.config().cluster_hash() ||
+      notice.member_nonce() != ctx.node.member()->nonce)
+    return;
+  const Member* sender = ctx.config().member(from);
+  displaced_by_ = sender ? sender->node_id : "another node";
+  superseded_cluster_ = notice.former_cluster();
+  pb::NodeRecord record = ctx.node_record();
+  record.set_displaced_by(displaced_by_);
+  record.set_superseded_cluster(superseded_cluster_);
+  Batch batch;
+  put_node(record, &batch);
+  ctx.node.store(std::move(batch), WriteKind::kOther, ctx.env.disk);
+  publish_displacement(LogLevel::kError, ctx);
 }
 
 // ---- Another history of this cluster (C38)
@@ -169,8 +205,12 @@ void Outsiders::update_displacement(Context& ctx) {
   const Configuration& current = ctx.config();
   is_contested_ =
       can_be_displaced(current) && tracker_.awaits_foreign_configuration(current.cluster_hash());
-  if (!displaced_by_.empty() && !can_be_displaced(current) && reaches_majority(ctx))
+  if (is_superseded()
+          ? superseded_cluster_ != current.cluster_hash()
+          : !displaced_by_.empty() && !can_be_displaced(current) && reaches_majority(ctx)) {
     displaced_by_.clear();
+    superseded_cluster_ = 0;
+  }
   if (is_displaced() != ctx.node.is_displaced()) publish_displacement(LogLevel::kWarning, ctx);
 }
 
@@ -185,6 +225,15 @@ std::string Outsiders::displacement_reason(const LocalNode& node) const {
   if (displaced_by_.empty()) {
     return "a node that belongs to another cluster expects a member at this address; waiting to "
            "learn whether this node has lost that member's data directory";
+  }
+  if (is_superseded()) {
+    return absl::StrCat(
+        displaced_by_,
+        " has continued without this node, in a forced recovery. To add this node again, start it "
+        "once with --fresh-start and seed_nodes, which deletes its data. To export that data "
+        "first, "
+        "run `vordb-cli cluster force` on it, which creates a separate cluster, and then "
+        "`vordb-cli dump`");
   }
   if (!can_be_displaced(*node.configuration())) {
     return absl::StrCat(displaced_by_,

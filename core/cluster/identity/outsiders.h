@@ -15,6 +15,10 @@
 #include "core/cluster/node/context.h"
 #include "proto/peer.pb.h"
 
+namespace vordb::pb {
+class ForceNotice;
+}
+
 namespace vordb::cluster {
 
 // Whether a message from this cluster comes from a disk that `current` does not list.
@@ -23,8 +27,9 @@ bool is_from_outsider(const pb::PeerMessage& message, const Configuration& curre
 class Outsiders {
  public:
   Outsiders() = default;
-  // `displaced_by`: the stored result of an earlier process; see pb::NodeRecord.
-  explicit Outsiders(std::string displaced_by) : displaced_by_(std::move(displaced_by)) {}
+  // The arguments are the stored result of an earlier process; see pb::NodeRecord.
+  Outsiders(std::string displaced_by, uint64_t superseded_cluster)
+      : displaced_by_(std::move(displaced_by)), superseded_cluster_(superseded_cluster) {}
 
   // Handles a message from another cluster that was meant for its member `addressee` (C37).
   void receive_foreign(const pb::PeerMessage& message, NodeNumber addressee, Context& ctx);
@@ -34,12 +39,16 @@ class Outsiders {
   // Handles a member's notice that this node is an outsider to it (C38).
   void receive_rejection(NodeNumber from, Context& ctx);
 
+  // Handles a survivor's notice that a forced recovery has removed this node (F4).
+  void receive_notice(NodeNumber from, const pb::ForceNotice& notice, Context& ctx);
   // Forgets silent outsiders, and calls update_displacement().
   void tick(Context& ctx);
   // Starts or ends a displacement if the configuration or the known outsiders require it.
   void update_displacement(Context& ctx);
 
   bool is_displaced() const { return !displaced_by_.empty() || is_contested_; }
+  // Whether the displacement is due to such a notice.
+  bool is_superseded() const { return superseded_cluster_ != 0; }
   // Explains the displacement, with the remedy. Requires is_displaced().
   std::string displacement_reason(const LocalNode& node) const;
   // Describes each node that wrongly treats this node as a member of its cluster.
@@ -55,7 +64,8 @@ class Outsiders {
   std::string displaced_by_;  // the name and address of the node that revealed the displacement
   // Another cluster sends heartbeats to this address, and has yet to name the member it expects.
   bool is_contested_ = false;
-  VORDB_FIELDS(Outsiders, tracker_, displaced_by_, is_contested_)
+  uint64_t superseded_cluster_ = 0;  // the hash of this node's cluster ID if is_superseded()
+  VORDB_FIELDS(Outsiders, tracker_, displaced_by_, is_contested_, superseded_cluster_)
 };
 
 }  // namespace vordb::cluster

@@ -70,9 +70,9 @@ void receive_join_request(const pb::JoinRequest& request, Context& ctx) {
   const Features features(request.features().begin(), request.features().end());
   ConfigOperation operation;
   operation.kind = ConfigOperation::Kind::kAdmit;
-  operation.joiner = {request.node_id(),   request.address(), request.zone(),
-                      request.ring_size(), request.nonce(),   features,
-                      challenge.replaces()};
+  operation.joiner = {request.node_id(),    request.address(), request.zone(),
+                      request.ring_size(),  request.nonce(),   features,
+                      challenge.replaces(), request.site()};
   ctx.config_log.submit(std::move(operation), joiner, ctx);
 }
 

@@ -209,7 +209,7 @@ void Bootstrap::receive_hello(const pb::BootstrapHello& hello, BootstrapEffects&
     bound_members_.erase(hello.node_id());
     if (hello.leader_disk_id() == record_.disk_id) {
       bound_members_[hello.node_id()] =
-          BoundMember{hello.disk_id(), hello.zone(),
+          BoundMember{hello.disk_id(), hello.zone(), hello.site(),
                       Features(hello.features().begin(), hello.features().end())};
     }
     return;
@@ -240,6 +240,7 @@ void Bootstrap::try_create_entry(Random& random, BootstrapEffects& effects) {
     member.node_id = listed.name;
     member.address = listed.address;
     member.zone = is_self ? options_.zone : bound->second.zone;
+    member.site = is_self ? options_.site : bound->second.site;
     member.features = is_self ? options_.features : bound->second.features;
     member.disk_id = is_self ? record_.disk_id : bound->second.disk_id;
     member.nonce = nonce_from_disk_id(member.disk_id);
@@ -282,6 +283,7 @@ void Bootstrap::send_hello(const std::string& address, BootstrapEffects& effects
   hello->set_node_id(options_.node_id);
   hello->set_disk_id(record_.disk_id);
   hello->set_zone(options_.zone);
+  hello->set_site(options_.site);
   if (!is_writing_) hello->set_leader_disk_id(leader_disk_id());
   hello->set_settings(settings_);
   hello->set_reply_address(options_.address);

@@ -32,7 +32,8 @@
 
 namespace vordb::cluster {
 
-inline constexpr size_t kMaxInitialMembers = 9;
+inline constexpr size_t kMaxInitialMembers = 16;
+static_assert(kMaxInitialMembers <= kMaxSites, "each initial member may be in a site of its own");
 
 // Parses initial_members and sorts them by node ID. Returns InvalidArgument unless there are 1 to 9
 // members with distinct names and addresses, including this node, and seed_nodes is empty. The
@@ -88,8 +89,9 @@ class Bootstrap {
   struct BoundMember {
     std::string disk_id;
     std::string zone;
+    std::string site;
     Features features;
-    VORDB_FIELDS(BoundMember, disk_id, zone, features)
+    VORDB_FIELDS(BoundMember, disk_id, zone, site, features)
   };
 
   bool is_leader() const;

@@ -105,6 +105,7 @@ pb::ClusterMessage JoinAttempt::join_request(const NodeState& node) const {
   request->set_node_id(options_.node_id);
   request->set_address(options_.address);
   request->set_zone(options_.zone);
+  request->set_site(options_.site);
   request->set_ring_size(options_.ring_size);
   request->set_nonce(nonce_);
   request->set_reply_address(options_.address);

@@ -50,10 +50,11 @@ void ClockCheck::add_clocks(NodeNumber to, pb::Heartbeat* heartbeat, const Conte
 void ClockCheck::record_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat,
                                   const Context& ctx) {
   if (!ctx.config().is_member(from)) return;
-  monitor_.record(ctx.config().member(from)->node_id,
-                  {heartbeat.wall_ms(), heartbeat.sent_us(), heartbeat.echo_us(),
-                   heartbeat.hlc_ms(), heartbeat.hlc_confirmed()},
-                  ctx.env.clock.now());
+  monitor_.record(
+      ctx.config().member(from)->node_id,
+      {heartbeat.wall_ms(), heartbeat.sent_us(), heartbeat.echo_us(), heartbeat.hlc_ms(),
+       heartbeat.hlc_confirmed(), ctx.config().member(from)->site != ctx.options().site},
+      ctx.env.clock.now());
 }
 
 void ClockCheck::record_before_joining(const pb::PeerMessage& message, const Context& ctx) {

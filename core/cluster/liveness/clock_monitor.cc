@@ -1,4 +1,5 @@
 #include "core/cluster/liveness/clock_monitor.h"
+#include "core/api/node_options.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -16,8 +17,6 @@ constexpr int64_t kAssumedDelayMs = 10'000;
 constexpr size_t kMaxSamples = 1024;
 // Changes of the estimate below this fraction of the allowed drift are ignored as jitter.
 constexpr int64_t kJitterDivisor = 50;
-// The stored time is an upper bound that runs ahead of the HLCs by less than this (D2).
-constexpr int64_t kStoredLeadMs = 1000;
 
 }  // namespace
 
@@ -31,9 +30,12 @@ void ClockMonitor::record(const std::string& peer, const Reading& reading, const
                                         : kAssumedDelayMs,
                     .lead_ms = int64_t(now.wall_ms) - int64_t(reading.wall_ms),
                     .sent_us = reading.sent_us,
-                    .received_us = now.monotonic_us};
-  // The data of a confirmed peer advances the local HLCs (D4).
-  if (reading.hlc_confirmed) observe(reading.hlc_ms, now.monotonic_us);
+                    .received_us = now.monotonic_us,
+                    .is_remote = reading.is_remote,
+                    .is_hlc_confirmed = reading.hlc_confirmed};
+  // The data of a confirmed peer advances the local HLCs (D4). That of another site is first
+  // checked by plausible_peers().
+  if (reading.hlc_confirmed && !reading.is_remote) observe(reading.hlc_ms, now.monotonic_us);
 }
 
 const ClockMonitor::Sample* ClockMonitor::find_recent(std::string_view peer,
@@ -69,12 +71,43 @@ void ClockMonitor::reset_history() {
   verdict_ = Verdict::kUnconfirmed;
 }
 
+// The nodes of an isolated site can agree on a wrong time, and may outnumber those of this site. A
+// node without a time of its own, from an earlier estimate or from its site, believes the others.
+std::vector<std::string_view> ClockMonitor::plausible_peers(std::span<const std::string_view> peers,
+                                                            int64_t drift_ms, const Instant& now) {
+  const int64_t tolerance_ms = int64_t(NodeOptions::hlc_tolerance_ms(uint64_t(drift_ms)));
+  const int64_t own = clock_offset_ms(now);
+  const int64_t own_hlc = clock_offset_ms({hlc_ms(now.monotonic_us), now.monotonic_us});
+  const bool has_own_time =
+      previous_offset_ms_ || std::any_of(peers.begin(), peers.end(), [&](std::string_view peer) {
+        const Sample* sample = find_recent(peer, now.monotonic_us);
+        return sample && !sample->is_remote;
+      });
+  const int64_t previous = previous_offset_ms_.value_or(own);
+  std::vector<std::string_view> plausible;
+  for (const std::string_view peer : peers) {
+    const Sample* sample = find_recent(peer, now.monotonic_us);
+    if (sample && sample->is_remote) {
+      const auto contradicts = [&](int64_t offset_ms) {
+        return sample->offset_ms > offset_ms + tolerance_ms ||
+               sample->offset_ms + sample->max_delay_ms < offset_ms - tolerance_ms;
+      };
+      if (has_own_time && contradicts(own) && contradicts(previous)) continue;
+      if (sample->is_hlc_confirmed &&
+          sample->hlc_offset_ms <= std::max(own_hlc, previous) + tolerance_ms)
+        observe(uint64_t(sample->hlc_offset_ms + int64_t(now.monotonic_us / 1000)),
+                now.monotonic_us);
+    }
+    plausible.push_back(peer);
+  }
+  return plausible;
+}
+
 // One confirmation suffices: if only this node's time is wrong, no peer gives one.
 ClockMonitor::Verdict ClockMonitor::compare_hlc(std::span<const std::string_view> peers,
                                                 int64_t drift_ms, uint64_t now_us) const {
   if (peers.empty()) return Verdict::kConfirmed;
-  // Two clocks that are each within the allowed drift of the cluster time differ by twice as much.
-  const int64_t tolerance_ms = 2 * drift_ms + kStoredLeadMs;
+  const int64_t tolerance_ms = int64_t(NodeOptions::hlc_tolerance_ms(uint64_t(drift_ms)));
   const int64_t own = clock_offset_ms({hlc_ms(now_us), now_us});
   const int64_t cluster = *cluster_offset_ms_;
   Verdict verdict = Verdict::kUnconfirmed;
@@ -115,7 +148,7 @@ bool ClockMonitor::update(std::span<const std::string_view> peers, uint64_t max_
   const int64_t drift_ms = int64_t(max_drift_ms);
   const int64_t own = clock_offset_ms(now);
   std::vector<int64_t> offsets = {own};
-  for (const std::string_view peer : peers) {
+  for (const std::string_view peer : plausible_peers(peers, drift_ms, now)) {
     const Sample* sample = find_recent(peer, now.monotonic_us);
     if (!sample) continue;
     // A delayed message is no evidence against the local clock.

@@ -18,6 +18,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/base/fields.h"
 #include "core/crdt/hlc.h"
@@ -58,6 +59,7 @@ class ClockMonitor {
     uint64_t echo_us = 0;        // the result of the peer's echo_us(); 0: unknown
     uint64_t hlc_ms = 0;         // the peer's HLC; 0: unknown
     bool hlc_confirmed = false;  // whether the peer's own verdict is kConfirmed
+    bool is_remote = false;      // whether the peer is in another site
   };
   // Records a peer's clocks. Peers are identified by name, because a joining node does not know
   // their member numbers yet.
@@ -97,7 +99,10 @@ class ClockMonitor {
     int64_t lead_ms = 0;        // the local wall clock minus the peer's
     uint64_t sent_us = 0;
     uint64_t received_us = 0;
-    VORDB_FIELDS(Sample, offset_ms, hlc_offset_ms, max_delay_ms, lead_ms, sent_us, received_us)
+    bool is_remote = false;
+    bool is_hlc_confirmed = false;
+    VORDB_FIELDS(Sample, offset_ms, hlc_offset_ms, max_delay_ms, lead_ms, sent_us, received_us,
+                 is_remote, is_hlc_confirmed)
   };
 
   void observe(uint64_t time_ms, uint64_t now_us) {
@@ -105,6 +110,9 @@ class ClockMonitor {
   }
   // Null if there is no recent sample of the peer.
   const Sample* find_recent(std::string_view peer, uint64_t now_us) const;
+  // Returns `peers` without the members of other sites whose clocks contradict this site (S12).
+  std::vector<std::string_view> plausible_peers(std::span<const std::string_view> peers,
+                                                int64_t drift_ms, const Instant& now);
   Verdict compare_hlc(std::span<const std::string_view> peers, int64_t drift_ms,
                       uint64_t now_us) const;
   int64_t median(std::span<int64_t> offsets, int64_t drift_ms, const Instant& now) const;

@@ -126,6 +126,13 @@ bool FailureDetector::update_suspects(const Configuration& current, NodeNumber s
       health.slow_nodes.push_back(m.node);
     for (const NodeNumber other : report.unresponsive_nodes)
       health.broken_links.emplace_back(std::minmax(m.node, other));
+    const bool is_in_site = m.site == current.member(self)->site;
+    if (is_in_site && m.zone != current.member(self)->zone)
+      health.other_zone_nodes.push_back(m.node);
+    if (const uint64_t time_us = peers_[m.node].round_trip.estimate_us(); time_us != 0) {
+      health.round_trips.push_back({m.node, time_us});
+      if (is_in_site) health.site_round_trip_us = std::max(health.site_round_trip_us, time_us);
+    }
   }
   std::erase_if(health.broken_links, [&](const PeerHealth::Link& link) {
     return health.is_suspected(link.first) || health.is_suspected(link.second);

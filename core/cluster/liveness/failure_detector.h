@@ -4,6 +4,7 @@
 // Labels such as C24 refer to rules in docs/internals/membership.md.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -15,6 +16,7 @@
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 #include "core/cluster/config/configuration.h"
+#include "core/cluster/liveness/round_trip_filter.h"
 #include "core/cluster/node/clone_detector.h"
 
 namespace vordb::cluster {
@@ -58,6 +60,13 @@ class FailureDetector {
   bool is_unresponsive(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const {
     return is_past_grace_period(now_us, timeouts) && !is_reachable(node, now_us, timeouts);
   }
+  // The time since the member's last message, or since this node started.
+  uint64_t silence_us(NodeNumber node, uint64_t now_us) const {
+    const auto peer = peers_.find(node);
+    const uint64_t last_us =
+        std::max(started_us_, peer == peers_.end() ? 0 : peer->second.last_message_us);
+    return now_us - std::min(now_us, last_us);
+  }
   // Records a handshake from a process of the member that this node has not accepted.
   void record_rejected_process(NodeNumber node, uint64_t now_us) {
     peers_[node].rejected_process_us = now_us;
@@ -88,6 +97,9 @@ class FailureDetector {
     peers_[from].health = std::move(report);
   }
   const HealthReport& health_of(NodeNumber node) const;
+  void record_round_trip(NodeNumber node, uint64_t time_us) {
+    peers_[node].round_trip.record(time_us);
+  }
   // Recomputes peer_health() from the members' last reports and this node's `own`. Returns true if
   // it has changed. `is_starting` means that the reports may refer to this node's previous process.
   bool update_suspects(const Configuration& current, NodeNumber self, const HealthReport& own,
@@ -104,7 +116,9 @@ class FailureDetector {
     uint64_t last_update_us = 0;       // last configuration update or request sent
     uint64_t rejected_process_us = 0;  // last handshake from a rejected process
     HealthReport health;
-    VORDB_FIELDS(Peer, epoch, last_message_us, last_update_us, rejected_process_us, health)
+    RoundTripFilter round_trip;
+    VORDB_FIELDS(Peer, epoch, last_message_us, last_update_us, rejected_process_us, health,
+                 round_trip)
   };
 
   std::map<NodeNumber, Peer> peers_;

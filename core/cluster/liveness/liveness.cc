@@ -50,6 +50,8 @@ void Liveness::record_message(NodeNumber from, uint64_t epoch, bool is_verified,
 
 void Liveness::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Context& ctx) {
   ctx.clock_check.record_heartbeat(from, heartbeat, ctx);
+  if (heartbeat.echo_us() != 0 && heartbeat.echo_us() <= ctx.now_us())
+    detector_.record_round_trip(from, ctx.now_us() - heartbeat.echo_us());
   detector_.record_health(
       from, {.disk_stalled = heartbeat.disk_stalled(),
              .is_slow = heartbeat.slow(),

@@ -59,7 +59,7 @@ TEST_CASE("automatic changes: other members finish a leave only if the leaving m
   Node node;
   node.current.members[2].status = MemberStatus::kLeaving;
   CHECK(node.changes({3}).empty());
-  for (Partition& partition : node.current.partitions) partition.owners = {1, 2};
+  for (Partition& partition : node.current.partitions) partition.sites[0].owners = {1, 2};
   CHECK(node.changes().empty());
   CHECK(node.changes({3}) == std::vector<Kind>{Kind::kFinishLeave});
 }

@@ -37,22 +37,28 @@ ConfigOperation home_operation(ConfigOperation::Kind kind, std::span<const Shard
   return operation;
 }
 
-// Whether `predicate` holds for the last health report of any available member.
+// Only the members of this node's site send it commands.
+std::vector<NodeNumber> site_peers(const Context& ctx) {
+  std::vector<NodeNumber> peers = ctx.config().site_members(ctx.config().site_of(ctx.self()));
+  std::erase(peers, ctx.self());
+  return peers;
+}
+
+// Whether `predicate` holds for the last health report of any available member of this site.
 template <typename Predicate>
 bool any_available_member(const Context& ctx, Predicate&& predicate) {
   const FailureDetector& detector = ctx.liveness.detector();
-  return std::any_of(
-      ctx.config().members.begin(), ctx.config().members.end(), [&](const Member& member) {
-        return ctx.node.is_peer(member) && detector.peer_health().is_available(member.node) &&
-               predicate(detector.health_of(member.node));
-      });
+  const std::vector<NodeNumber> peers = site_peers(ctx);
+  return std::any_of(peers.begin(), peers.end(), [&](NodeNumber peer) {
+    return detector.peer_health().is_available(peer) && predicate(detector.health_of(peer));
+  });
 }
 
 }  // namespace
 
 void Handover::begin_stop(const Requester& requester, Context& ctx) {
   if (ctx.node.is_stopping() || !ctx.node.is_member() || !ctx.config().has_database() ||
-      !ctx.config().has_other_members(ctx.self()) || ctx.join.is_joining() ||
+      site_peers(ctx).empty() || ctx.join.is_joining() ||
       ctx.node.restricted(ctx.service()) != ServiceLevel::kNormal)
     return respond(requester, std::nullopt, ctx);
   stop_ = Stop{requester, ctx.now_us() + kHandoverTimeoutUs};
@@ -90,7 +96,9 @@ void Handover::advance_stop(std::span<const ShardReport> reports, Context& ctx) 
     if (!ctx.config().is_stopping(ctx.self()) || !operation.home_moves.empty()) {
       ctx.config_log.submit_internal(std::move(operation), ctx);
     } else if (!any_report(reports, &ShardReport::awaits_handover) &&
-               ctx.liveness.is_epoch_in_use(ctx.config().epoch, ctx)) {
+               !any_available_member(ctx, [&](const HealthReport& report) {
+                 return report.epoch_in_use < ctx.config().epoch;
+               })) {
       // No coordinator sends further commands to this node.
       return finish_stop(nullptr, ctx);
     }

@@ -1,5 +1,6 @@
 #include "core/cluster/maintenance/maintenance.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -64,7 +65,10 @@ void leave_for_rebuild(Context& ctx) {
   ConfigOperation operation;
   operation.kind = ConfigOperation::Kind::kLeaveForRebuild;
   operation.node = ctx.self();
-  if (!suspected_nodes(ctx).empty() ||
+  // A node that is alone in its site can only be rebuilt from the other sites.
+  const std::vector<NodeNumber> site = ctx.config().site_members(ctx.config().site_of(ctx.self()));
+  const auto is_needed = [&](NodeNumber node) { return site.size() == 1 || contains(site, node); };
+  if (std::any_of(suspected_nodes(ctx).begin(), suspected_nodes(ctx).end(), is_needed) ||
       ctx.config_log.queue().has_internal_change(operation.kind, operation.node))
     return;
   operation.is_exclusive =

@@ -25,6 +25,7 @@ class Maintenance {
   void reset(NodeNumber self);
 
   void receive_shard_report(ShardReport report) { moves_.record_shard_report(std::move(report)); }
+  const std::vector<ShardReport>& shard_reports() const { return moves_.shard_reports(); }
   void receive_move_report(NodeNumber from, const pb::MoveReport& report, const Context& ctx);
 
   // See Handover::begin_stop().

@@ -110,30 +110,31 @@ bool MoveTracker::is_caught_up(NodeNumber node, PlacementId placement, uint64_t 
 
 // Once a cutover quorum is caught up (C20), the other pending owners get a grace period, because an
 // additional replica is worth the wait.
-bool MoveTracker::poll_cutover(const Configuration& current, uint16_t partition,
+bool MoveTracker::poll_cutover(const Configuration& current, uint16_t partition, SiteId site,
                                const std::vector<NodeNumber>& unresponsive_nodes,
                                const Inputs& inputs) {
-  const uint64_t move = current.partitions[partition].move_epoch;
+  const uint64_t move = current.partitions[partition].sites[site].move_epoch;
   bool all_caught_up = true;
-  const bool enough = has_cutover_quorum(current, partition, [&](NodeNumber node, PlacementId id) {
-    const bool caught_up = is_caught_up(node, id, move);
-    all_caught_up = all_caught_up && (caught_up || contains(unresponsive_nodes, node));
-    return caught_up;
-  });
+  const bool enough =
+      has_cutover_quorum(current, partition, site, [&](NodeNumber node, PlacementId id) {
+        const bool caught_up = is_caught_up(node, id, move);
+        all_caught_up = all_caught_up && (caught_up || contains(unresponsive_nodes, node));
+        return caught_up;
+      });
   if (!enough) return false;
   ReadyMove& ready =
-      ready_moves_.try_emplace(partition, ReadyMove{move, inputs.now_us}).first->second;
+      ready_moves_.try_emplace({partition, site}, ReadyMove{move, inputs.now_us}).first->second;
   if (ready.move != move) ready = {move, inputs.now_us};
   return all_caught_up || inputs.now_us >= ready.since_us + inputs.knobs.move_cutover_wait_us;
 }
 
 std::vector<NodeNumber> MoveTracker::lagging_owners(const Configuration& current,
-                                                    uint16_t partition) const {
+                                                    uint16_t partition, SiteId site) const {
   std::vector<NodeNumber> lagging;
   for (uint8_t n = 1; n <= kMaxReplication; ++n) {
     if (current.replication_since[n - 1] == 0) continue;
-    for (const NodeNumber node : current.next_owners({n, partition})) {
-      if (!is_caught_up(node, {n, partition}, current.partitions[partition].move_epoch))
+    for (const NodeNumber node : current.next_owners({n, partition}, site)) {
+      if (!is_caught_up(node, {n, partition}, current.partitions[partition].sites[site].move_epoch))
         lagging.push_back(node);
     }
   }
@@ -151,10 +152,12 @@ ConfigOperation MoveTracker::propose(const Configuration& current,
   ConfigOperation operation;
   operation.kind = ConfigOperation::Kind::kProgress;
   for (uint32_t p = 0; p < current.ring_size; ++p) {
-    const uint64_t move = current.partitions[p].move_epoch;
-    if (move != 0 && poll_cutover(current, uint16_t(p), unresponsive_nodes, inputs))
-      operation.completed_moves.push_back(
-          {uint16_t(p), move, lagging_owners(current, uint16_t(p))});
+    for (SiteId site = 0; site < current.sites.size(); ++site) {
+      const uint64_t move = current.partitions[p].sites[site].move_epoch;
+      if (move != 0 && poll_cutover(current, uint16_t(p), site, unresponsive_nodes, inputs))
+        operation.completed_moves.push_back(
+            {uint16_t(p), move, lagging_owners(current, uint16_t(p), site), site});
+    }
   }
   for (const auto& [node, progress] : member_reports_) {
     for (const uint16_t p : progress.drained_partitions) {

@@ -79,14 +79,15 @@ class MoveTracker {
 
   MemberReport own_progress() const;
   bool is_caught_up(NodeNumber node, PlacementId placement, uint64_t move) const;
-  std::vector<NodeNumber> lagging_owners(const Configuration& current, uint16_t partition) const;
-  bool poll_cutover(const Configuration& current, uint16_t partition,
+  std::vector<NodeNumber> lagging_owners(const Configuration& current, uint16_t partition,
+                                         SiteId site) const;
+  bool poll_cutover(const Configuration& current, uint16_t partition, SiteId site,
                     const std::vector<NodeNumber>& unresponsive_nodes, const Inputs& inputs);
 
   NodeNumber self_;
   std::vector<ShardReport> shard_reports_;             // the latest report of each local shard
   std::map<NodeNumber, MemberReport> member_reports_;  // the latest report of each member
-  std::map<uint16_t, ReadyMove> ready_moves_;          // keyed by partition
+  std::map<std::pair<uint16_t, SiteId>, ReadyMove> ready_moves_;  // by partition and site
   uint64_t last_report_us_ = 0;
   uint64_t last_proposal_us_ = 0;
   uint64_t last_progress_us_ = 0;

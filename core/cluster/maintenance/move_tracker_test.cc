@@ -27,9 +27,9 @@ Configuration moving() {
       initial_configuration(std::string(16, 'c'), 1, std::move(members), BucketConfig{});
   configuration.epoch = kMove;
   Partition& partition = configuration.partitions[0];
-  partition.partition_version = partition.move_epoch = kMove;
-  partition.owners = {1, 2, 3};
-  partition.next_owners = {1, 2, 4};
+  partition.partition_version = partition.sites[0].move_epoch = kMove;
+  partition.sites[0].owners = {1, 2, 3};
+  partition.sites[0].next_owners = {1, 2, 4};
   return configuration;
 }
 
@@ -97,7 +97,7 @@ TEST_CASE("moves: the grace period restarts with each move") {
   tracker.moves.receive(2, caught_up(kMove), 1);
   tracker.moves.receive(4, caught_up(kMove), 1);
   CHECK(tracker.completed(0).empty());
-  tracker.current.partitions[0].move_epoch = kMove + 1;
+  tracker.current.partitions[0].sites[0].move_epoch = kMove + 1;
   tracker.moves.receive(2, caught_up(kMove + 1), 1);
   tracker.moves.receive(4, caught_up(kMove + 1), 1);
   CHECK(tracker.completed(kKnobs.move_cutover_wait_us).empty());

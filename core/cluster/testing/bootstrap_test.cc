@@ -112,7 +112,7 @@ TEST_CASE("bootstrap: the leader discards the binding of a lost disk") {
   CHECK(leader.record().entry->members[1].disk_id == std::string(16, 'D'));
 }
 
-TEST_CASE("bootstrap: the list must have one to nine distinct members, including this node") {
+TEST_CASE("bootstrap: the list must have one to 16 distinct members, including this node") {
   CHECK(error_of({"n1=h1:1", "n2=h2:1"}) == "");
   CHECK(error_of({"n1=[::1]:1"}) == "");
   CHECK(error_of({"n2=h2:1"}).find("must include this node, n1") != std::string::npos);
@@ -123,11 +123,11 @@ TEST_CASE("bootstrap: the list must have one to nine distinct members, including
     CAPTURE(text);
     CHECK(error_of({text}).find("node_id=host:port") != std::string::npos);
   }
-  std::vector<std::string> ten;
-  for (int i = 1; i <= 10; ++i) {
-    ten.push_back("n" + std::to_string(i) + "=h" + std::to_string(i) + ":1");
+  std::vector<std::string> many;
+  for (int i = 1; i <= 17; ++i) {
+    many.push_back("n" + std::to_string(i) + "=h" + std::to_string(i) + ":1");
   }
-  CHECK(error_of(ten).find("at most 9") != std::string::npos);
+  CHECK(error_of(many).find("at most 16") != std::string::npos);
 }
 
 TEST_CASE("bootstrap: one to nine nodes form a single cluster without a join") {
@@ -143,9 +143,9 @@ TEST_CASE("bootstrap: one to nine nodes form a single cluster without a join") {
     REQUIRE(used.members.size() == count);
     std::vector<size_t> load(count + 1);
     for (const Partition& p : used.partitions) {
-      CHECK(p.owners.size() == std::min<size_t>(count, 3));
+      CHECK(p.sites[0].owners.size() == std::min<size_t>(count, 3));
       CHECK(p.partition_version == kFirstEpoch);
-      for (const NodeNumber owner : p.owners) ++load[owner];
+      for (const NodeNumber owner : p.sites[0].owners) ++load[owner];
     }
     for (size_t i = 0; i < count; ++i) {
       CHECK(used.members[i].node == i + 1);
@@ -169,7 +169,7 @@ TEST_CASE("bootstrap: the replicas of a partition are placed in different zones"
   REQUIRE(wait_until_all_serve(harness));
   for (const Partition& p : harness.configuration_of(0).partitions) {
     std::set<std::string> zones;
-    for (const NodeNumber owner : p.owners)
+    for (const NodeNumber owner : p.sites[0].owners)
       zones.insert(harness.configuration_of(0).member(owner)->zone);
     CHECK(zones.size() == 3);
   }

@@ -117,9 +117,12 @@ TEST_CASE("guards: force is rejected while a majority is running (C36)") {
     for (const size_t node : {2, 3, 4}) cut_link(harness, 0, node);
     harness.run_ms(3'000);
   }
-  CHECK(execute(harness, 0, Kind::kForceSingleNode, "", true) == ErrorCode::kConflict);
+  CHECK(execute(harness, 0, Kind::kForce, "", true) == ErrorCode::kConflict);
   for (const size_t node : {2, 3, 4}) harness.crash(node);
-  CHECK(execute(harness, 0, Kind::kForceSingleNode, "", true) == std::nullopt);
+  // n2 is running, and is not named as a survivor (F1).
+  CHECK(execute(harness, 0, Kind::kForce, "", true) == ErrorCode::kConflict);
+  harness.crash(1);
+  CHECK(execute(harness, 0, Kind::kForce, "", true) == std::nullopt);
 }
 
 TEST_CASE("guards: force is rejected on a clone of a running member") {
@@ -129,7 +132,7 @@ TEST_CASE("guards: force is rejected on a clone of a running member") {
   const size_t clone = harness.create_node("n3");
   harness.nodes[clone]->disk = harness.nodes[2]->disk;
   harness.start(clone);
-  CHECK(execute(harness, clone, Kind::kForceSingleNode, "", true) == ErrorCode::kNotReady);
+  CHECK(execute(harness, clone, Kind::kForce, "", true) == ErrorCode::kNotReady);
 }
 
 TEST_CASE("guards: a leave needs accept_loss if too few members remain for a quorum") {

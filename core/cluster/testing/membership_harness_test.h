@@ -250,7 +250,7 @@ class MembershipHarness {
         if (m.status == MemberStatus::kJoining || m.status == MemberStatus::kLeaving) return false;
       }
       for (const Partition& p : node->configuration->partitions) {
-        if (p.move_epoch != 0 || !p.draining_owners.empty()) return false;
+        if (p.sites[0].move_epoch != 0 || !p.draining_owners.empty()) return false;
       }
     }
     return epoch != 0;
@@ -378,10 +378,10 @@ class MembershipHarness {
       const Partition& partition = node.configuration->partitions[p];
       for (uint8_t n = 1; n <= kMaxReplication; ++n) {
         const PlacementId id{n, uint16_t(p)};
-        const auto next = node.configuration->next_owners(id);
+        const auto next = node.configuration->next_owners(id, 0);
         const bool is_next = std::find(next.begin(), next.end(), node.number) != next.end();
         if (is_next && node.can_catch_up)
-          report.caught_up_vnodes.push_back({id, partition.move_epoch});
+          report.caught_up_vnodes.push_back({id, partition.sites[0].move_epoch});
       }
       const auto& draining = partition.draining_owners;
       if (std::find(draining.begin(), draining.end(), node.number) != draining.end()) {
@@ -435,7 +435,7 @@ class MembershipHarness {
 inline size_t count_owned(const Configuration& configuration, NodeNumber node) {
   size_t count = 0;
   for (const Partition& p : configuration.partitions) {
-    count += size_t(std::count(p.owners.begin(), p.owners.end(), node));
+    count += size_t(std::count(p.sites[0].owners.begin(), p.sites[0].owners.end(), node));
   }
   return count;
 }

@@ -38,7 +38,7 @@ TEST_CASE("membership: several new nodes join through seeds concurrently over lo
     harness.loss_percent = seed % 3 * 10;
     grow_to(harness, 5);
     const Configuration& c = harness.configuration_of(0);
-    for (const Partition& p : c.partitions) CHECK(p.owners.size() == 3);
+    for (const Partition& p : c.partitions) CHECK(p.sites[0].owners.size() == 3);
     for (const Member& m : c.members) {
       CHECK(m.status == MemberStatus::kUp);
       CHECK(count_owned(c, m.node) >= 3);
@@ -167,13 +167,14 @@ TEST_CASE("membership: a minority cannot make changes and reports an unknown out
   CHECK(harness.responses[create]->code == ErrorCode::kUnavailable);
   CHECK(harness.responses[create]->outcome == Outcome::kUnknown);
   CHECK(harness.nodes[0]->suspected_nodes == std::vector<NodeNumber>{2, 3});
-  const uint64_t forced = harness.submit_change(0, Kind::kForceSingleNode, "");
+  const uint64_t forced = harness.submit_change(0, Kind::kForce, "");
+  REQUIRE(harness.run_until(5'000, [&] { return harness.has_response(forced); }));
   CHECK(harness.responses[forced]->code == ErrorCode::kConflict);
-  const uint64_t other_node = harness.submit_change(0, Kind::kForceSingleNode, "n2", true);
+  const uint64_t other_node = harness.submit_change(0, Kind::kForce, "n2", true);
   CHECK(harness.responses[other_node]->code == ErrorCode::kBadRequest);
   const uint64_t epoch_before = harness.configuration_of(0).epoch;
-  const uint64_t accepted = harness.submit_change(0, Kind::kForceSingleNode, "", true);
-  const uint64_t concurrent = harness.submit_change(0, Kind::kForceSingleNode, "", true);
+  const uint64_t accepted = harness.submit_change(0, Kind::kForce, "", true);
+  const uint64_t concurrent = harness.submit_change(0, Kind::kForce, "", true);
   REQUIRE(harness.run_until(5'000, [&] { return harness.has_response(accepted); }));
   CHECK(harness.responses[concurrent]->code == ErrorCode::kUnavailable);
   CHECK(harness.has_succeeded(accepted));

@@ -58,9 +58,7 @@ TEST_CASE("outsiders: a first node with an empty disk stops serving until an ope
     CHECK(succeeds(harness, harness.submit_change(0, Kind::kJoin, harness.address(1))));
     CHECK(harness.configuration_of(0).cluster_id == harness.configuration_of(1).cluster_id);
   }
-  SUBCASE("force") {
-    CHECK(succeeds(harness, harness.submit_change(0, Kind::kForceSingleNode, "", true)));
-  }
+  SUBCASE("force") { CHECK(succeeds(harness, harness.submit_change(0, Kind::kForce, "", true))); }
   CHECK(serves_requests(harness, 0));
   restart(harness, 0);
   harness.run_ms(5'000);
@@ -83,7 +81,7 @@ TEST_CASE("outsiders: a first node with an empty disk and another name is displa
   restart(harness, 0);
   CHECK_FALSE(serves_requests(harness, 0));
   CHECK(harness.nodes[0]->membership->displacement_reason() == reason);
-  CHECK(succeeds(harness, harness.submit_change(0, Kind::kForceSingleNode, "", true)));
+  CHECK(succeeds(harness, harness.submit_change(0, Kind::kForce, "", true)));
   CHECK(serves_requests(harness, 0));
 }
 
@@ -91,15 +89,10 @@ TEST_CASE("outsiders: an intended cluster keeps serving, and reports the other c
   MembershipHarness harness(2);
   grow_to(harness, 3);
   for (const size_t node : {1, 2}) harness.crash(node);
-  SUBCASE("it was forced") {
-    REQUIRE(succeeds(harness, harness.submit_change(0, Kind::kForceSingleNode, "", true)));
-  }
-  SUBCASE("it has several members") {
-    harness.wipe(0);
-    restart(harness, 0);
-    harness.add_node("n4", {0});
-    harness.run_ms(3'000);
-  }
+  harness.wipe(0);
+  restart(harness, 0);
+  harness.add_node("n4", {0});
+  harness.run_ms(3'000);
   for (const size_t node : {1, 2}) harness.start(node);
   harness.run_ms(5'000);
   CHECK(serves_requests(harness, 0));

@@ -31,7 +31,7 @@ TEST_CASE("membership: a wiped node rejoins as a new member, and the lost member
     REQUIRE(harness.run_until(20'000, [&] { return harness.is_settled(); }));
     CHECK_FALSE(harness.configuration_of(0).is_member(before));
     for (const Partition& p : harness.configuration_of(0).partitions) {
-      const std::set<NodeNumber> owners(p.owners.begin(), p.owners.end());
+      const std::set<NodeNumber> owners(p.sites[0].owners.begin(), p.sites[0].owners.end());
       CHECK(owners == std::set<NodeNumber>{1, other, 4});
     }
   }
@@ -267,7 +267,7 @@ TEST_CASE("membership: a node that missed the replacement of all other members c
       const Configuration& used = harness.configuration_of(0);
       return count_owned(used, 4) > 0 && count_owned(used, 5) > 0 &&
              std::all_of(used.partitions.begin(), used.partitions.end(),
-                         [](const Partition& p) { return p.move_epoch == 0; });
+                         [](const Partition& p) { return p.sites[0].move_epoch == 0; });
     };
     REQUIRE(harness.run_until(20'000, both_serve));
     for (const size_t leaver : {0, 1}) {

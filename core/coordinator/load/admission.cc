@@ -86,19 +86,24 @@ void ResponseSizes::record(const KeyRead& read, uint64_t bytes, uint64_t max_sma
   expected = std::max(bytes, expected / 2 > max_small_bytes ? expected / 2 : 0);
 }
 
-void ConcurrencyLimit::record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us) {
-  if (is_uncontended) base_latency_us_ = (15 * base_latency_us_ + latency_us) / 16;
+void ConcurrencyLimit::record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us,
+                                      uint64_t network_us) {
+  network_us = std::min(network_us, latency_us);
+  if (is_uncontended) base_latency_us_ = (15 * base_latency_us_ + latency_us - network_us) / 16;
   // Requests from before the last decrease do not show its effect.
   if (now_us < last_decrease_us_ + latency_us) return;
   latency_sum_us_ += latency_us;
+  network_sum_us_ += network_us;
   ++samples_;
 }
 
 void ConcurrencyLimit::adjust(size_t max, size_t demand, uint64_t max_target_us, uint64_t now_us) {
   if (samples_ == 0) return;
   demand += samples_;  // a burst may have ended all at once, by timing out
+  network_us_ = std::exchange(network_sum_us_, 0) / samples_;
   const uint64_t latency_us = std::exchange(latency_sum_us_, 0) / std::exchange(samples_, 0);
-  const uint64_t target_us = std::max(kMinTargetUs, std::min(2 * base_latency_us_, max_target_us));
+  const uint64_t target_us =
+      network_us_ + std::max(kMinTargetUs, std::min(2 * base_latency_us_, max_target_us));
   const size_t limit = value(max);
   // Grow by an eighth per tick, or shrink in proportion to the excess latency.
   if (latency_us <= target_us) {

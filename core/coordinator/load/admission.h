@@ -52,17 +52,26 @@ class AdmissionQueue {
 
 // The number of requests that may be in flight. It shrinks if their latency exceeds a target, and
 // otherwise grows up to max_requests_in_flight. As in TCP Vegas (Brakmo and Peterson, 1995), the
-// target follows the latency at low concurrency, so distant replicas do not count as overload.
+// target follows the latency at low concurrency. Time on distant links is no sign of overload: it
+// raises the target, and also the maximum, because those requests only wait.
 class ConcurrencyLimit {
  public:
   static constexpr size_t kMin = 32;
   static constexpr uint64_t kMinTargetUs = 100'000;
 
-  // Returns the current limit, capped at `max`.
-  size_t value(size_t max) const { return std::min(limit_, max); }
+  // The maximum grows by its base value for each such time on distant links, up to kMaxScale times.
+  static constexpr uint64_t kScaleStepUs = 10'000;
+  static constexpr uint64_t kMaxScale = 8;
+
+  // Returns the current limit. `max` is its maximum without distant replicas.
+  size_t value(size_t max) const {
+    return std::min<size_t>(limit_, max * std::min(1 + network_us_ / kScaleStepUs, kMaxScale));
+  }
   // Records the latency of a finished request. It is uncontended if at most kMin other requests
-  // were in flight when it began and when it ended.
-  void record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us);
+  // were in flight when it began and when it ended. `network_us` is the part of the latency that is
+  // due to distance.
+  void record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us,
+                      uint64_t network_us = 0);
   // Recomputes the limit, and must be called on every tick. `demand` is the number of requests in
   // flight or waiting for admission. `max_target_us` caps the target latency.
   void adjust(size_t max, size_t demand, uint64_t max_target_us, uint64_t now_us);
@@ -73,8 +82,10 @@ class ConcurrencyLimit {
   uint64_t last_decrease_us_ = 0;
   uint64_t latency_sum_us_ = 0;  // total latency recorded since the last adjust()
   uint64_t samples_ = 0;         // the number of latencies in that total
+  uint64_t network_sum_us_ = 0;  // the part of that total that is due to distance
+  uint64_t network_us_ = 0;      // its mean, as of the last adjust()
   VORDB_FIELDS(ConcurrencyLimit, limit_, base_latency_us_, last_decrease_us_, latency_sum_us_,
-               samples_)
+               samples_, network_sum_us_, network_us_)
 };
 
 // Limits the total size of the large values in flight. A request reserves the size of its value

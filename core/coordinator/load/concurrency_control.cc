@@ -51,7 +51,8 @@ void ConcurrencyControl::record_completion(const RequestState& pending, bool has
                      !awaits_responsive_replica(*pending.quorum, turn)))
     return;
   const bool was_uncontended = !has_failed && pending.is_uncontended && is_uncontended(in_flight);
-  stats_.limit.record_latency(pending.elapsed_us(turn), was_uncontended, now_us);
+  stats_.limit.record_latency(pending.elapsed_us(turn), was_uncontended, now_us,
+                              pending.quorum ? network_time_us(*pending.quorum, turn) : 0);
 }
 
 void ConcurrencyControl::exempt_transfer(RequestState& pending, const Turn& turn) {

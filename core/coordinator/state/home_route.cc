@@ -15,7 +15,7 @@ constexpr int kSuspectedOwnerPenalty = 8;
 }  // namespace
 
 NodeNumber HomeRoute::choose(const OwnerSets& sets, PlacementId placement, const Turn& turn) {
-  const NodeNumber home = turn.configuration.home(placement).node;
+  const NodeNumber home = turn.configuration.home(placement, turn.site.id).node;
   executor_ = 0;
   int lowest = INT_MAX;
   for (const NodeNumber node : sets.nodes) {

@@ -7,7 +7,7 @@ namespace vordb::coordinator {
 
 static_assert(2 * kMaxReplication <= 32, "OwnerMask is too narrow for both owner sets");
 
-OwnerSets OwnerSets::of(const Configuration& configuration, PlacementId placement) {
+OwnerSets OwnerSets::of(const Configuration& configuration, PlacementId placement, SiteId site) {
   OwnerSets sets;
   if (placement.partition >= configuration.partitions.size()) return sets;
   sets.partition_version = configuration.partition(placement).partition_version;
@@ -18,8 +18,9 @@ OwnerSets OwnerSets::of(const Configuration& configuration, PlacementId placemen
     if (configuration.is_member(node)) sets.members |= fresh;
     return fresh;
   };
-  for (const NodeNumber node : configuration.owners(placement)) sets.owners |= add(node);
-  for (const NodeNumber node : configuration.next_owners(placement)) sets.next_owners |= add(node);
+  for (const NodeNumber node : configuration.owners(placement, site)) sets.owners |= add(node);
+  for (const NodeNumber node : configuration.next_owners(placement, site))
+    sets.next_owners |= add(node);
   return sets;
 }
 

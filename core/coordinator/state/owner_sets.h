@@ -1,5 +1,5 @@
 // Decides whether a group of replicas forms a quorum (C11, C13, C14). OwnerSets lists the nodes
-// that own (store a replica of) one placement, which is a partition at one replication factor.
+// that own (store a replica of) one placement (a partition at one replication factor) in one site.
 // While the partition moves to other nodes, there are two owner sets, the current and the next, and
 // a request needs a quorum in both.
 //
@@ -29,7 +29,7 @@ struct OwnerSets {
   OwnerMask next_owners = 0;  // the next owner set; 0: the placement is not moving
   OwnerMask members = 0;      // the nodes that have not been removed from the cluster
 
-  static OwnerSets of(const Configuration& configuration, PlacementId placement);
+  static OwnerSets of(const Configuration& configuration, PlacementId placement, SiteId site);
 
   // Returns the node's bit, or 0 if it is in neither set.
   OwnerMask bit(NodeNumber node) const;

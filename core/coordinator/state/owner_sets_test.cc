@@ -24,7 +24,7 @@ Configuration cluster(std::vector<NodeNumber> owners, std::vector<NodeNumber> ne
     out.members.push_back(member);
   }
   out.partitions.push_back(Partition{
-      /*partition_version=*/29, /*move_epoch=*/0, std::move(owners), std::move(next), {}});
+      /*partition_version=*/29, {{/*move_epoch=*/0, std::move(owners), std::move(next)}}, {}});
   return out;
 }
 
@@ -37,7 +37,7 @@ OwnerMask of(const OwnerSets& sets, std::initializer_list<NodeNumber> nodes) {
 }  // namespace
 
 TEST_CASE("owner sets: one set") {
-  const OwnerSets sets = OwnerSets::of(cluster({3, 1, 2}), kPlacement);
+  const OwnerSets sets = OwnerSets::of(cluster({3, 1, 2}), kPlacement, 0);
   CHECK(sets.partition_version == 29);
   CHECK(sets.bit(4) == 0);
   CHECK_FALSE(sets.has_quorum(of(sets, {1}), 2));
@@ -47,7 +47,7 @@ TEST_CASE("owner sets: one set") {
 }
 
 TEST_CASE("owner sets: a move needs a quorum in both sets, and a remaining owner counts in both") {
-  const OwnerSets sets = OwnerSets::of(cluster({1, 2, 3}, {2, 4, 5}), kPlacement);
+  const OwnerSets sets = OwnerSets::of(cluster({1, 2, 3}, {2, 4, 5}), kPlacement, 0);
   CHECK(sets.nodes.size() == 5);
   CHECK_FALSE(sets.has_quorum(of(sets, {1, 2, 3}), 2));
   CHECK_FALSE(sets.has_quorum(of(sets, {2, 4, 5}), 2));
@@ -60,14 +60,14 @@ TEST_CASE("owner sets: removed members keep their positions and never count") {
   Configuration configuration = cluster({1, 2, 3});
   configuration.members[1].status = MemberStatus::kRemoved;  // node 2
   configuration.members[2].status = MemberStatus::kDown;     // node 3, which still counts
-  const OwnerSets sets = OwnerSets::of(configuration, kPlacement);
+  const OwnerSets sets = OwnerSets::of(configuration, kPlacement, 0);
   CHECK(sets.max_quorum() == 2);
   CHECK_FALSE(sets.has_quorum(of(sets, {1, 2}), 2));
   CHECK(sets.has_quorum(of(sets, {1, 3}), 2));
 }
 
 TEST_CASE("owner sets: a placement uses the first n owners of its partition") {
-  const OwnerSets sets = OwnerSets::of(cluster({1, 2, 3}, {4, 2, 3}), PlacementId{1, 0});
+  const OwnerSets sets = OwnerSets::of(cluster({1, 2, 3}, {4, 2, 3}), PlacementId{1, 0}, 0);
   CHECK(sets.max_quorum() == 1);
   CHECK_FALSE(sets.has_quorum(of(sets, {1}), 1));
   CHECK(sets.has_quorum(of(sets, {1, 4}), 1));

@@ -1,6 +1,8 @@
 #include "core/coordinator/state/routing.h"
 
+#include <algorithm>
 #include <climits>
+#include <tuple>
 
 namespace vordb::coordinator {
 
@@ -44,13 +46,14 @@ NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask
                           bool self_last, const Turn& turn) {
   const OwnerMask remaining = candidates & sets.members & ~excluded;
   NodeNumber best = 0;
-  int best_rank = INT_MAX;
+  std::tuple<int, bool, uint64_t> best_rank{INT_MAX, false, 0};
   for (const NodeNumber node : sets.nodes) {
     if ((sets.bit(node) & remaining) == 0) continue;
     const int own_rank = self_last ? kSuspectedPenalty : -1;
-    const int rank = node == turn.node
-                         ? own_rank
-                         : routing_penalty(node, sets, sets.members, kBrokenLinkPenalty, turn);
+    const std::tuple rank(
+        node == turn.node ? own_rank
+                          : routing_penalty(node, sets, sets.members, kBrokenLinkPenalty, turn),
+        contains(turn.peers.other_zone_nodes, node), round_trip_us(turn.peers.round_trips, node));
     if (rank < best_rank) {
       best = node;
       best_rank = rank;
@@ -79,6 +82,21 @@ OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn) {
       return preferred | suspected;
     preferred &= ~worst;
   }
+}
+
+uint64_t network_time_us(const QuorumState& quorum, const Turn& turn) {
+  if (turn.peers.site_round_trip_us == 0) return 0;
+  const auto time_us = [&](NodeNumber node) { return round_trip_us(turn.peers.round_trips, node); };
+  absl::InlinedVector<uint64_t, 6> times_us = {0};  // element k is the time for k responses
+  for (const NodeNumber node : quorum.sets.nodes) {
+    if (turn.peers.is_available(node)) times_us.push_back(time_us(node));
+  }
+  std::sort(times_us.begin(), times_us.end());
+  const auto quorum_us = [&](size_t size) { return times_us[std::min(size, times_us.size() - 1)]; };
+  const uint64_t read_us =
+      std::max(quorum_us(quorum.responses_needed), time_us(quorum.home.executor()));
+  if (!quorum.mutation) return read_us;
+  return (quorum.needs_read ? read_us : 0) + std::max(quorum_us(quorum.w), time_us(quorum.mutator));
 }
 
 void LocalReplicas::avoid(PlacementId placement, const Turn& turn) {

@@ -32,17 +32,17 @@ inline bool needs_home(const ClientRequest& request) {
 PlacementId placement_of(const Bucket& bucket, std::string_view key, uint64_t key_hash,
                          const Configuration& configuration);
 
-// Whether this node is the only owner of the placement.
+// Whether this node is the only owner of the placement in the whole cluster.
 inline bool is_sole_owner(PlacementId placement, const Turn& turn) {
-  const auto owners = turn.configuration.owners(placement);
-  return owners.size() == 1 && owners[0] == turn.node &&
-         turn.configuration.next_owners(placement).empty();
+  const auto owners = turn.configuration.owners(placement, turn.site.id);
+  return turn.site.is_only_site && owners.size() == 1 && owners[0] == turn.node &&
+         turn.configuration.next_owners(placement, turn.site.id).empty();
 }
 
 // Whether the local vnode alone forms a quorum of 1.
 inline bool is_local_quorum(PlacementId placement, const Turn& turn) {
-  return turn.configuration.next_owners(placement).empty() &&
-         contains(turn.configuration.owners(placement), turn.node);
+  return turn.configuration.next_owners(placement, turn.site.id).empty() &&
+         contains(turn.configuration.owners(placement, turn.site.id), turn.node);
 }
 
 // Whether every read quorum of the bucket overlaps every write quorum (W+R > N).
@@ -57,13 +57,17 @@ OwnerMask suspected_replicas(const OwnerSets& sets, const Turn& turn);
 // Returns the best replica that is in `candidates` and not in `excluded`, or 0 if there is none.
 // The order of preference is this node, healthy nodes, partly connected nodes, slow nodes, and
 // nodes that are suspected to have failed (C34). With `self_last`, this node ranks with the
-// suspected ones. Ties go to the node that comes first in `sets`.
+// suspected ones. Ties go to this node's zone, then to the shortest round trip, and then to the
+// node that comes first in `sets`.
 NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask excluded,
                           bool self_last, const Turn& turn);
 
 // Returns the replicas to query first for a read quorum. Slow and partly connected ones are omitted
 // if the others suffice, because a replica that responds may have to repair other replicas.
 OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn);
+
+// Returns the time that the request must spend on distant links, however low the load is.
+uint64_t network_time_us(const QuorumState& quorum, const Turn& turn);
 
 // Tracks the placements whose local vnode has recently rejected a request. Other replicas are
 // preferred for them.

@@ -35,6 +35,7 @@ struct Turn {
   bool clock_ahead = false;   // the wall clock is too far ahead to accept mutations (C33)
   LocalVnodes& vnodes;        // serves cached reads without a message
   bool disk_stalled = false;  // the disk is stalled, so this node's vnodes reject requests
+  LocalSite site = {};        // requests involve only the owners in this site (S2)
 };
 
 // Messages between the actors of one node carry node number 0, which stands for this node.
@@ -68,7 +69,8 @@ inline uint64_t timeout_us(Operation operation, const Turn& turn) {
 // prevents an overflow.
 inline uint64_t retry_delay_us(uint8_t round, const Turn& turn) {
   if (turn.env.buggify(CoordinatorFaultPoint::kRetryWithoutDelay)) return 0;
-  return std::min(turn.env.knobs.coordinator.retry_us << std::min<uint8_t>(round, 8),
+  return turn.peers.site_round_trip_us +
+         std::min(turn.env.knobs.coordinator.retry_us << std::min<uint8_t>(round, 8),
                   turn.env.knobs.coordinator.max_retry_us);
 }
 

@@ -37,7 +37,7 @@ class CoordinatorHarness {
     configuration_.ring_size = 1;
     for (NodeNumber node = 1; node <= 6; ++node) add_member(node);
     configuration_.partitions.push_back(
-        Partition{/*partition_version=*/20, /*move_epoch=*/0, std::move(owners), {}, {}});
+        Partition{/*partition_version=*/20, {{/*move_epoch=*/0, std::move(owners)}}, {}});
     BucketId id = 17;
     for (const BucketType type : {BucketType::kLww, BucketType::kOrswot, BucketType::kPnCounter}) {
       for (const auto& [w, r] : {std::pair{1, 1}, {2, 1}, {2, 2}, {3, 1}, {1, 3}}) {
@@ -215,9 +215,9 @@ class CoordinatorHarness {
   void change_owners(std::vector<NodeNumber> owners, std::vector<NodeNumber> next = {}) {
     Partition& partition = configuration_.partitions[0];
     partition.partition_version = ++configuration_.epoch;
-    partition.move_epoch = next.empty() ? 0 : partition.partition_version;
-    partition.owners = std::move(owners);
-    partition.next_owners = std::move(next);
+    partition.sites[0].move_epoch = next.empty() ? 0 : partition.partition_version;
+    partition.sites[0].owners = std::move(owners);
+    partition.sites[0].next_owners = std::move(next);
     apply_configuration();
   }
   void remove_member(NodeNumber node) {

@@ -61,7 +61,7 @@ void add_owner(ShardHarness& harness) {
   other.node_id = "other";
   next.members.push_back(other);
   for (Partition& partition : next.partitions) {
-    partition.owners.push_back(other.node);
+    partition.sites[0].owners.push_back(other.node);
     partition.partition_version = next.epoch;
   }
   // This bypasses the membership actor, which asserts that no shard is ahead of it.

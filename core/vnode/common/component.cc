@@ -78,6 +78,18 @@ ReplicaStatus& Component::mutable_status() {
   return vnode.status;
 }
 
+TransferWindow* Component::distant_window(NodeNumber source) const {
+  const bool is_near =
+      contains(vnode.roles.site_peers, source) && round_trip_us(turn.round_trips, source) == 0;
+  return is_near ? nullptr : &turn.background_limits.distant_transfers[source];
+}
+
+void Component::record_transfer_latency(NodeNumber source, uint64_t requested_us) const {
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  if (TransferWindow* window = distant_window(source))
+    window->record_latency(now_us - requested_us, round_trip_us(turn.round_trips, source), now_us);
+}
+
 Hlc Component::announced_time() {
   return vnode.time.announce(vnode.uncommitted.lowest_hlc(),
                              vnode.hlc_upper_bound(turn.hlc_upper_bound), turn.env.clock.now());

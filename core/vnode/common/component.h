@@ -85,6 +85,11 @@ struct Component {
   void reply_to(const Request& request, Message&& reply) {
     turn.outbox.push_back(to_coordinator(vnode.self.node, request, std::move(reply)));
   }
+  // Returns the limit on transfers from `source` if it is in another site or has a long round trip.
+  // Otherwise returns null.
+  TransferWindow* distant_window(NodeNumber source) const;
+  // Records that a request to `source` was answered, or has timed out, now.
+  void record_transfer_latency(NodeNumber source, uint64_t requested_us) const;
   // Returns a random nonzero ID for a snapshot transfer or scrub. It must be unique across
   // restarts, because messages of an earlier session may still be in flight.
   uint64_t new_session_id() { return std::max<uint64_t>(turn.env.random.next(), 1); }

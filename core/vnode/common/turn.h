@@ -9,6 +9,7 @@
 
 #include "core/api/messages.h"
 #include "core/api/node_options.h"
+#include "core/api/peer_health.h"
 #include "core/base/ids.h"
 #include "core/base/tick.h"
 #include "core/cluster/config/configuration.h"
@@ -42,6 +43,7 @@ struct Turn {
   bool is_stopping = false;                          // the process is about to exit
   // At a later monotonic time, the shard has been paused since its last tick.
   uint64_t paused_after_us = UINT64_MAX;
+  std::span<const RoundTrip> round_trips = {};  // of the peers that are not in the local network
 
   bool is_available(NodeNumber peer) const {
     return !contains(suspected_peers, peer) && !contains(offline_peers, peer);

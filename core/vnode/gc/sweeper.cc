@@ -93,7 +93,11 @@ TaskStatus Sweeper::purge_collection(KeyTask& task, const Bucket& bucket) {
   const Hlc now = vnode.time.tick(turn.env.clock.now());
   if (!may_purge(sweep.due_time, now)) return TaskStatus::kFinished;
   // Another owner may have extended the TTL. `word + 1` is the first timestamp after the due time.
-  if (!vnode.has_all_renewals(bucket, sweep.due_time, turn.configuration)) {
+  // A renewal in another site needs no acknowledgement from this one (S7).
+  const bool is_stable = sweep.due_time < vnode.stable_time.local;
+  if (vnode.roles.has_remote_peers()
+          ? !is_stable
+          : !vnode.has_all_renewals(bucket, sweep.due_time, turn.configuration)) {
     vnode.stable_time.request(Hlc{sweep.due_time.word + 1});
     return TaskStatus::kFinished;
   }
@@ -103,7 +107,6 @@ TaskStatus Sweeper::purge_collection(KeyTask& task, const Bucket& bucket) {
   ChangeWriter changes(*this);
   const bool has_pending_removals =
       !vnode.is_sole_owner() && (task.load.has_log_record || changes.has_log_in_memory(task));
-  const bool is_stable = sweep.due_time < vnode.stable_time.local;
   if (!is_stable) vnode.stable_time.request(Hlc{sweep.due_time.word + 1});
   if (has_pending_removals || !is_stable) return TaskStatus::kFinished;
   const types::Edit edit = types::remove_expiry(task.load.state, vnode.clock);
@@ -171,7 +174,7 @@ KeyTask Sweeper::make_task(BucketId bucket, std::string_view key, std::string_vi
 
 // Owners are staggered by their position in the owner list, and the first one purges immediately.
 bool Sweeper::may_purge(Hlc due_time, Hlc now) const {
-  const auto& owners = vnode.roles.owners;
+  const auto& owners = vnode.roles.all_owners;
   const auto position = std::find(owners.begin(), owners.end(), vnode.self.node) - owners.begin();
   uint64_t delay_ms = uint64_t(position) * turn.env.knobs.vnode.purge_stagger_ms;
   if (turn.env.buggify(VnodeFaultPoint::kPurgeWithoutStagger)) delay_ms = 0;

@@ -68,7 +68,7 @@ bool HomeBarrier::is_covered(NodeNumber peer) const {
 
 bool HomeBarrier::lacks_only_unavailable_peers() const {
   return has_full_copy() &&
-         std::all_of(vnode.roles.peers.begin(), vnode.roles.peers.end(),
+         std::all_of(vnode.roles.site_peers.begin(), vnode.roles.site_peers.end(),
                      [&](NodeNumber peer) { return is_covered(peer) || !turn.is_available(peer); });
 }
 
@@ -91,15 +91,15 @@ void HomeBarrier::repeat() {
 void HomeBarrier::begin(bool is_planned) {
   state_.phase_ = HomeState::Phase::kWaiting;
   state_.barrier_ = {.began_us = turn.env.clock.monotonic_us(), .is_planned = is_planned};
-  if (vnode.roles.peers.empty()) return advance();
+  if (vnode.roles.site_peers.empty()) return advance();
   state_.barrier_.id = new_session_id();
   send_probes();
 }
 
 void HomeBarrier::advance() {
   if (state_.phase_ != HomeState::Phase::kWaiting) return;
-  const std::vector<NodeNumber>& peers = vnode.roles.peers;
-  if (!peers.empty() && !has_full_copy()) return;
+  const std::vector<NodeNumber>& peers = vnode.roles.site_peers;
+  if (!vnode.roles.peers.empty() && !has_full_copy()) return;
   if (!std::all_of(peers.begin(), peers.end(), [&](NodeNumber peer) { return is_covered(peer); }))
     return;
   // The responses predate the fallbacks that this barrier has caused. The next one has no backlog.
@@ -125,7 +125,7 @@ void HomeBarrier::send_probes() {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   if (now_us >= barrier.began_us + kFastProbingUs)
     barrier.next_probe_us = now_us + turn.options.sync_interval_ms * 1000;
-  for (const NodeNumber peer : vnode.roles.peers) {
+  for (const NodeNumber peer : vnode.roles.site_peers) {
     if (!barrier.clocks.contains(peer)) send_probe(peer, barrier.id);
   }
 }
@@ -163,7 +163,7 @@ void HomeBarrier::receive(HomeStatus&& status) {
   if (status.from == home.node && status.ready_epoch == home.epoch)
     state_.released_epoch_ = home.epoch;
   if (!state_.is_waiting() || status.id != state_.barrier_.id ||
-      !contains(vnode.roles.peers, status.from))
+      !contains(vnode.roles.site_peers, status.from))
     return;
   // A key that the peer has shown as expired must not return, and later writes must win.
   vnode.time.observe(status.hlc, turn.env.clock.now());

@@ -1,7 +1,7 @@
 // Decides whether this vnode may execute a Redis command (H2, H4). The *home* is the one owner that
-// does so while nothing fails. Before it starts, it passes a *barrier*: it probes every peer, and
-// waits until it durably has all mutations that they report. A peer responds only once it knows of
-// this home, so an earlier home has stopped by then.
+// does so while nothing fails. Before it starts, it passes a *barrier*: it probes every peer in its
+// site, and waits until it durably has all mutations that they report. A peer responds only once it
+// knows of this home, so an earlier home has stopped by then.
 //
 // A command that is executed by another owner, or by a home that lacks the response of an
 // unreachable peer, is a *fallback*. Each one is counted.
@@ -69,7 +69,8 @@ class HomeBarrier : Component {
   }
   // Whether this vnode is the home and has passed its barrier.
   bool is_ready() const {
-    return state_.phase_ == HomeState::Phase::kReady && (vnode.roles.peers.empty() || !is_paused());
+    return state_.phase_ == HomeState::Phase::kReady &&
+           (vnode.roles.site_peers.empty() || !is_paused());
   }
 
   // ---- the barrier

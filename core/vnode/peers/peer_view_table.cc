@@ -1,23 +1,86 @@
 #include "core/vnode/peers/peer_view_table.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace vordb::vnode {
 
 const PeerView* PeerViewTable::find(NodeNumber node) const {
   const auto it = views_.find(node);
-  return it == views_.end() ? nullptr : &it->second;
+  return it == views_.end() ? nullptr : &it->second.latest;
 }
 
-bool PeerViewTable::update(const PeerView& view) {
-  PeerView& known = views_[view.replica.node];
-  if (known.replica == view.replica && view.hlc < known.hlc) return false;
-  known = view;
+bool PeerViewTable::has_any(std::span<const NodeNumber> nodes) const {
+  return std::any_of(nodes.begin(), nodes.end(), [&](NodeNumber n) { return views_.contains(n); });
+}
+
+const PeerView* PeerViewTable::find_covered(NodeNumber node) const {
+  const auto it = views_.find(node);
+  if (it == views_.end()) return nullptr;
+  const Peer& peer = it->second;
+  return !peer.is_lagging ? &peer.latest : peer.covered ? &*peer.covered : nullptr;
+}
+
+uint64_t PeerViewTable::lag_us(NodeNumber node, uint64_t now_us) const {
+  constexpr uint64_t kMinLagUs = 1'000'000;
+  const auto it = views_.find(node);
+  if (it == views_.end() || !it->second.is_lagging) return 0;
+  const Arrivals& arrivals = it->second.arrivals;
+  return now_us < arrivals.lagging_since_us + kMinLagUs
+             ? 0
+             : now_us - std::min(now_us, arrivals.covered_us);
+}
+
+uint64_t PeerViewTable::last_arrival_us(NodeNumber node) const {
+  const auto it = views_.find(node);
+  return it == views_.end() ? 0 : it->second.arrivals.latest_us;
+}
+
+bool PeerViewTable::update(const PeerView& view, const crdt::VnodeClock& durable_clock,
+                           uint64_t now_us) {
+  Peer& peer = views_[view.replica.node];
+  if (peer.latest.replica == view.replica && view.hlc < peer.latest.hlc) return false;
+  const bool is_lagging = !durable_clock.covers(view.clock);
+  if (!is_lagging || peer.latest.replica != view.replica) {
+    // An earlier generation may have announced mutations that were lost with its disk.
+    peer.awaited.reset();
+    peer.covered.reset();
+  } else if (!peer.is_lagging) {
+    peer.covered = std::move(peer.latest);
+  } else if (!peer.awaited || peer.awaited->partition_version != peer.latest.partition_version) {
+    peer.awaited = std::move(peer.latest);
+    peer.arrivals.awaited_us = peer.arrivals.latest_us;
+  }
+  if (!peer.is_lagging) {
+    peer.arrivals.lagging_since_us = now_us;
+    peer.arrivals.covered_us = peer.arrivals.latest_us != 0 ? peer.arrivals.latest_us : now_us;
+  }
+  lagging_count_ = lagging_count_ + is_lagging - peer.is_lagging;
+  peer.is_lagging = is_lagging;
+  peer.latest = view;
+  peer.arrivals.latest_us = now_us;
   return true;
 }
 
-void PeerViewTable::update_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch) {
-  PeerView& known = views_.at(node);
+void PeerViewTable::update_coverage(const crdt::VnodeClock& durable_clock) {
+  for (auto& [node, peer] : views_) {
+    if (!peer.is_lagging) continue;
+    if (durable_clock.covers(peer.latest.clock)) {
+      peer.is_lagging = false;
+      --lagging_count_;
+      peer.awaited.reset();
+      peer.covered.reset();
+    } else if (peer.awaited && durable_clock.covers(peer.awaited->clock)) {
+      peer.covered = std::exchange(peer.awaited, std::nullopt);
+      peer.arrivals.covered_us = peer.arrivals.awaited_us;
+    }
+  }
+}
+
+void PeerViewTable::update_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch,
+                                 uint64_t now_us) {
+  views_.at(node).arrivals.latest_us = now_us;
+  PeerView& known = views_.at(node).latest;
   known.hlc = std::max(known.hlc, hlc);
   known.stable_time = std::max(known.stable_time, stable);
   known.epoch = std::max(known.epoch, epoch);
@@ -25,14 +88,18 @@ void PeerViewTable::update_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t 
 
 void PeerViewTable::retain_peers(const std::vector<NodeNumber>& nodes) {
   std::erase_if(views_, [&](const auto& view) { return !contains(nodes, view.first); });
+  lagging_count_ = 0;
+  for (const auto& [node, peer] : views_) lagging_count_ += peer.is_lagging;
+}
+
+bool PeerViewTable::is_current(const PeerView& view, const PeerContext& context) {
+  return view.is_activated && view.partition_version == context.roles.partition_version &&
+         !is_retired(view.replica, context.fence, context.configuration);
 }
 
 const PeerView* PeerViewTable::find_current(NodeNumber node, const PeerContext& context) const {
   const PeerView* view = find(node);
-  const bool is_current = view && view->is_activated &&
-                          view->partition_version == context.roles.partition_version &&
-                          !is_retired(view->replica, context.fence, context.configuration);
-  return is_current ? view : nullptr;
+  return view && is_current(*view, context) ? view : nullptr;
 }
 
 bool PeerViewTable::all_have_dot(const crdt::Dot& dot, const PeerContext& context) const {
@@ -58,13 +125,13 @@ crdt::VersionVector PeerViewTable::acknowledged_base(const crdt::VersionVector& 
   return common;
 }
 
-std::optional<std::vector<const PeerView*>> PeerViewTable::agreeing_views(
-    const PeerContext& context) const {
+std::optional<std::vector<const PeerView*>> PeerViewTable::agreeing(
+    const PeerView* (PeerViewTable::*select)(NodeNumber) const, const PeerContext& context) const {
   std::vector<const PeerView*> views;
   for (const NodeNumber node : context.roles.peers) {
-    const PeerView* view = find_current(node, context);
+    const PeerView* view = (this->*select)(node);
     // A peer that has not seen the latest removal may still wait for the removed owner.
-    if (!view || view->epoch < context.configuration.removed_epoch ||
+    if (!view || !is_current(*view, context) || view->epoch < context.configuration.removed_epoch ||
         !context.fence.agrees_with(view->fence, context.configuration)) {
       return std::nullopt;
     }

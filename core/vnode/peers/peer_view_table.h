@@ -32,19 +32,39 @@ struct PeerContext {
 class PeerViewTable {
  public:
   bool empty() const { return views_.empty(); }
+  // Whether any of `nodes` has sent an announcement.
+  bool has_any(std::span<const NodeNumber> nodes) const;
   // Returns the node's latest announcement, current or not; null if there is none.
   const PeerView* find(NodeNumber node) const;
   // Stores an announcement. Returns false and ignores it if it was reordered, that is, if the same
   // replica has already announced a higher timestamp.
-  bool update(const PeerView& view);
+  // `durable_clock` is this vnode's, and `now_us` is the monotonic time.
+  bool update(const PeerView& view, const crdt::VnodeClock& durable_clock, uint64_t now_us);
+  // Records which announcements the durable clock now covers. Call whenever it has grown.
+  void record_durable(const crdt::VnodeClock& durable_clock) {
+    if (lagging_count_ != 0) update_coverage(durable_clock);
+  }
+  // Whether the durable clock does not cover the latest announcement of some peer.
+  bool is_lagging() const { return lagging_count_ != 0; }
+  // The age of the peer's latest covered announcement. Returns 0 unless later ones have been
+  // uncovered for a second, since mutations in flight are no lag.
+  uint64_t lag_us(NodeNumber node, uint64_t now_us) const;
+  // When the latest announcement or heartbeat of the peer arrived; 0 if none has.
+  uint64_t last_arrival_us(NodeNumber node) const;
   // Raises the timestamps and epoch of the stored announcement of `node`, which must exist.
   // `stable` is the time up to which that owner has merged all mutations.
-  void update_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch);
+  void update_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch, uint64_t now_us);
   // Forgets all other nodes.
   void retain_peers(const std::vector<NodeNumber>& nodes);
 
   // Returns the node's announcement if it is current, otherwise null.
   const PeerView* find_current(NodeNumber node, const PeerContext& context) const;
+  // Returns the latest retained announcement of the node that the durable clock covers, current or
+  // not; null if there is none. Under continuous writes, a lagging vnode never covers the latest
+  // one, so it retains one announcement until it has covered it (S10).
+  const PeerView* find_covered(NodeNumber node) const;
+  // Whether the announcement is current.
+  static bool is_current(const PeerView& view, const PeerContext& context);
   // Whether every other current or future owner (Roles::receivers) has announced the dot.
   bool all_have_dot(const crdt::Dot& dot, const PeerContext& context) const;
   // Lowers each counter of `base`, the gap-free prefix of a clock, to the point up to which all
@@ -55,13 +75,44 @@ class PeerViewTable {
   // Returns the announcements of all peers if all are current and agree with this vnode on the
   // fence and on the removed cluster members. Otherwise returns nullopt. Closing gaps in the vnode
   // clock and advancing the garbage collection watermark require this agreement (D9, D10).
-  std::optional<std::vector<const PeerView*>> agreeing_views(const PeerContext& context) const;
+  std::optional<std::vector<const PeerView*>> agreeing_views(const PeerContext& context) const {
+    return agreeing(&PeerViewTable::find, context);
+  }
+  // Likewise, but with the announcements of find_covered().
+  std::optional<std::vector<const PeerView*>> covered_views(const PeerContext& context) const {
+    return agreeing(&PeerViewTable::find_covered, context);
+  }
 
   bool operator==(const PeerViewTable&) const = default;
 
  private:
-  std::map<NodeNumber, PeerView> views_;
-  VORDB_FIELDS(PeerViewTable, views_)
+  // The times at which announcements arrived. They only measure lag, so state hashes exclude them.
+  struct Arrivals {
+    uint64_t latest_us = 0;
+    uint64_t awaited_us = 0;
+    uint64_t covered_us = 0;
+    uint64_t lagging_since_us = 0;
+    void add_to(Fingerprint&) const {}
+    bool operator==(const Arrivals&) const = default;
+    VORDB_FIELDS(Arrivals, latest_us, awaited_us, covered_us, lagging_since_us)
+  };
+  struct Peer {
+    PeerView latest;
+    bool is_lagging = false;  // `latest` is not covered; the next two are set only in that case
+    std::optional<PeerView> awaited;  // an earlier announcement that is not covered either
+    std::optional<PeerView> covered;
+    Arrivals arrivals;
+    bool operator==(const Peer&) const = default;
+    VORDB_FIELDS(Peer, latest, is_lagging, awaited, covered, arrivals)
+  };
+
+  void update_coverage(const crdt::VnodeClock& durable_clock);
+  std::optional<std::vector<const PeerView*>> agreeing(
+      const PeerView* (PeerViewTable::*select)(NodeNumber) const, const PeerContext& context) const;
+
+  std::map<NodeNumber, Peer> views_;
+  uint32_t lagging_count_ = 0;
+  VORDB_FIELDS(PeerViewTable, views_, lagging_count_)
 };
 
 }  // namespace vordb::vnode

@@ -55,9 +55,12 @@ struct Fixture {
     view.hlc = Hlc{100};
     return view;
   }
+  bool update(const PeerView& view, uint64_t now_us = 0) {
+    return peers.update(view, durable, now_us);
+  }
   void announce_both() {
-    peers.update(view(2));
-    peers.update(view(3));
+    update(view(2));
+    update(view(3));
   }
   PeerContext context() const { return {roles, fence, configuration}; }
 
@@ -65,6 +68,7 @@ struct Fixture {
   Fence fence;
   Roles roles;
   PeerViewTable peers;
+  VnodeClock durable;
 };
 
 }  // namespace
@@ -73,14 +77,14 @@ TEST_CASE("peers: announcements of one generation are ordered by timestamp") {
   Fixture c;
   PeerView newer = c.view(2);
   newer.hlc = Hlc{200};
-  CHECK(c.peers.update(newer));
-  CHECK(!c.peers.update(c.view(2)));
+  CHECK(c.update(newer));
+  CHECK(!c.update(c.view(2)));
   CHECK(c.peers.find(2)->hlc == Hlc{200});
   PeerView next_generation = c.view(2);
   next_generation.replica.generation = 2;
-  CHECK(c.peers.update(next_generation));
+  CHECK(c.update(next_generation));
   CHECK(c.peers.find(2)->hlc == Hlc{100});
-  c.peers.update_times(2, /*hlc=*/Hlc{150}, /*stable=*/Hlc{50}, /*epoch=*/7);
+  c.peers.update_times(2, /*hlc=*/Hlc{150}, /*stable=*/Hlc{50}, /*epoch=*/7, 0);
   CHECK(c.peers.find(2)->hlc == Hlc{150});
   CHECK(c.peers.find(2)->stable_time == Hlc{50});
   c.peers.retain_peers({3});
@@ -100,7 +104,7 @@ TEST_CASE(
     PeerView unfenced = c.view(2);
     unfenced.is_activated = false;
     unfenced.hlc = Hlc{200};
-    c.peers.update(unfenced);
+    c.update(unfenced);
   }
   CHECK(c.peers.find_current(2, c.context()) == nullptr);
   CHECK(!c.peers.agreeing_views(c.context()));
@@ -112,18 +116,18 @@ TEST_CASE(
   const Dot dot{{1, 16, 1}, 4};
   PeerView view = c.view(2);
   view.clock.add(dot);
-  c.peers.update(view);
-  c.peers.update(c.view(3));
+  c.update(view);
+  c.update(c.view(3));
   CHECK(!c.peers.all_have_dot(dot, c.context()));
   view = c.view(3);
   view.clock.add(dot);
-  c.peers.update(view);
+  c.update(view);
   CHECK(c.peers.all_have_dot(dot, c.context()));
   // A sealed dot (declared merged because it was lost) counts too, although it has no data.
   view.clock = {};
   view.sealed_counters.raise(dot);
   view.hlc = Hlc{200};
-  c.peers.update(view);
+  c.update(view);
   CHECK(c.peers.all_have_dot(dot, c.context()));
   // The generation that had the dot is retired, and its disk may be lost.
   c.fence.raise({3, 17, 1});
@@ -139,11 +143,32 @@ TEST_CASE("peers: agreement requires the same fence and the same member removals
     PeerView view = c.view(3);
     view.fence.raise({2, 16, 1});
     view.fence.raise({1, 16, 9});
-    c.peers.update(view);
+    c.update(view);
   }
   // The announcements were made at configuration epoch 0.
   SUBCASE("an announcement predates a removal") { c.configuration.removed_epoch = 30; }
   CHECK(!c.peers.agreeing_views(c.context()));
+}
+
+TEST_CASE("S10: a vnode that is always three announcements behind covers ever later ones") {
+  Fixture c;
+  c.roles.peers = {2};
+  PeerView view = c.view(2);
+  for (uint64_t second = 1; second <= 20; ++second) {
+    view.clock.add({view.replica, second});
+    view.hlc = Hlc{second};
+    c.update(view, second * 1'000'000);
+    if (second > 3) c.durable.add({view.replica, second - 3});
+    c.peers.record_durable(c.durable);
+    if (second < 8) continue;
+    const auto covered = c.peers.covered_views(c.context());
+    REQUIRE(covered);
+    CHECK(c.durable.covers(covered->at(0)->clock));
+    CHECK(covered->at(0)->hlc >= Hlc{second - 7});
+    CHECK(c.peers.lag_us(2, second * 1'000'000) >= 3'000'000);
+  }
+  c.peers.record_durable(view.clock);
+  CHECK(c.peers.lag_us(2, 30'000'000) == 0);
 }
 
 TEST_CASE("stable time: advances to the lowest announced time once all announced dots are merged") {

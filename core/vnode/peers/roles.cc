@@ -8,27 +8,42 @@ Roles compute_roles(const Configuration& configuration, PlacementId placement, N
   if (placement.partition >= configuration.partitions.size()) return roles;
   const Partition& partition = configuration.partition(placement);
   roles.partition_version = partition.partition_version;
-  roles.move_epoch = partition.move_epoch;
-  const auto owners = configuration.owners(placement);
-  const auto next = configuration.next_owners(placement);
+  const SiteId site = roles.site = configuration.site_of(self);
+  roles.move_epoch = configuration.partition(placement, site).move_epoch;
+  const auto owners = configuration.owners(placement, site);
+  const auto next = configuration.next_owners(placement, site);
   roles.owners.assign(owners.begin(), owners.end());
   roles.next_owners.assign(next.begin(), next.end());
-  roles.home = configuration.home(placement);
+  roles.home = configuration.home(placement, site);
   roles.has_database = configuration.has_database(placement.n);
-  roles.is_idempotency_owner = configuration.idempotency_owner(placement) == self;
-  roles.idempotency_owner_since = partition.idempotency_owner_since;
+  roles.is_idempotency_owner = configuration.idempotency_owner(placement, site) == self;
+  roles.idempotency_owner_since = configuration.partition(placement, site).idempotency_owner_since;
   roles.is_owner = contains(roles.owners, self);
   roles.is_pending_owner = contains(roles.next_owners, self);
   roles.is_draining = !roles.is_serving() && contains(partition.draining_owners, self);
-  const auto add = [&](const std::vector<NodeNumber>& nodes, std::vector<NodeNumber>& to) {
+  const auto add = [&](std::span<const NodeNumber> nodes, std::vector<NodeNumber>& to) {
     for (const NodeNumber node : nodes) {
       if (node != self && configuration.is_member(node) && !contains(to, node)) to.push_back(node);
     }
   };
   add(roles.owners, roles.receivers);
   add(roles.next_owners, roles.receivers);
+  roles.site_receivers = roles.receivers.size();
+  for (SiteId each = 0; each < partition.sites.size(); ++each) {
+    for (const NodeNumber node : configuration.owners(placement, each)) {
+      if (configuration.is_member(node)) roles.all_owners.push_back(node);
+    }
+    add(configuration.owners(placement, each), roles.receivers);
+    add(configuration.next_owners(placement, each), roles.receivers);
+  }
   roles.peers = roles.receivers;
   add(partition.draining_owners, roles.peers);
+  for (const NodeNumber peer : roles.peers) {
+    if (configuration.site_of(peer) == site) roles.site_peers.push_back(peer);
+  }
+  if (const auto lost = configuration.lost_placements.find(placement);
+      lost != configuration.lost_placements.end())
+    roles.lost_epoch = lost->second;
   return roles;
 }
 

@@ -17,17 +17,23 @@ struct Roles {
   uint64_t epoch = 0;              // sequence number of the configuration
   uint64_t partition_version = 0;  // epoch of the last change to the partition's owners
   uint64_t move_epoch = 0;         // epoch at which the current move began; 0: not moving
-  // The owners before and after the move. Nodes that were removed from the cluster stay in both
-  // sets, so that quorums do not shrink, but never count toward a quorum.
+  SiteId site = 0;                 // this node's site
+  // This site's owners before and after the move. Nodes that were removed from the cluster stay in
+  // both sets, so that quorums do not shrink, but never count toward a quorum.
   std::vector<NodeNumber> owners;
   std::vector<NodeNumber> next_owners;
-  // The other nodes that must store all data. All mutations are replicated to them.
+  std::vector<NodeNumber> all_owners;  // the owners in all sites, without removed members
+  // The other nodes that must store all data, beginning with the `site_receivers` of this site. All
+  // mutations are replicated to them.
   std::vector<NodeNumber> receivers;
+  size_t site_receivers = 0;
   // The receivers plus the former owners that are still handing off: all other nodes that may have
   // data that this vnode lacks. Garbage collection waits for them.
   std::vector<NodeNumber> peers;
-  Home home;                             // the owner that orders Redis commands
-  bool has_database = false;             // the placement has a Redis database that is in use
+  std::vector<NodeNumber> site_peers;  // those of them that are in this site
+  uint64_t lost_epoch = 0;    // a replica that was created before this epoch must be erased (F3)
+  Home home;                  // the owner that orders Redis commands
+  bool has_database = false;  // the placement has a Redis database that is in use
   bool is_idempotency_owner = false;     // this node deduplicates requests by idempotency key (D17)
   uint64_t idempotency_owner_since = 0;  // epoch at which that role last moved to another node
   bool is_owner = false;                 // this node is in `owners`
@@ -35,10 +41,12 @@ struct Roles {
   bool is_draining = false;              // this node is a former owner that is handing off its data
 
   bool is_serving() const { return is_owner || is_pending_owner; }
+  bool has_remote_peers() const { return peers.size() != site_peers.size(); }
   bool operator==(const Roles&) const = default;
-  VORDB_FIELDS(Roles, epoch, partition_version, move_epoch, owners, next_owners, receivers, peers,
-               home, has_database, is_idempotency_owner, idempotency_owner_since, is_owner,
-               is_pending_owner, is_draining)
+  VORDB_FIELDS(Roles, epoch, partition_version, move_epoch, site, owners, next_owners, all_owners,
+               receivers, site_receivers, peers, site_peers, lost_epoch, home, has_database,
+               is_idempotency_owner, idempotency_owner_since, is_owner, is_pending_owner,
+               is_draining)
 };
 
 // Computes the roles as seen by the node `self`.

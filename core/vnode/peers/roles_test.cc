@@ -32,11 +32,10 @@ Configuration moving() {
     configuration.members.push_back(member);
   }
   configuration.partitions.resize(1);
-  configuration.partitions[0] = {.partition_version = 29,
-                                 .move_epoch = 28,
-                                 .owners = {1, 2, 3},
-                                 .next_owners = {2, 3, 4},
-                                 .draining_owners = {5}};
+  configuration.partitions[0] = {
+      .partition_version = 29,
+      .sites = {{.move_epoch = 28, .owners = {1, 2, 3}, .next_owners = {2, 3, 4}}},
+      .draining_owners = {5}};
   return configuration;
 }
 

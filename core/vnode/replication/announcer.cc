@@ -12,8 +12,8 @@ void Announcer::announce(std::span<const NodeNumber> to, bool request_reply,
   // Nothing is sent before the first durable batch, once the data is erased, or from a stale copy
   // of a disk (superseded). Nor while results of idempotent requests are uncommitted, because the
   // owner that takes over their deduplication would miss them (D17).
-  if (!vnode.durable.has_batch || vnode.lifecycle.is_dropped() || vnode.is_superseded() ||
-      vnode.has_pending_results())
+  if (!vnode.durable.has_batch || vnode.lifecycle.is_dropped() || vnode.lifecycle.is_discarded() ||
+      vnode.is_superseded() || vnode.has_pending_results())
     return;
   const PeerView view = vnode.own_view(turn.configuration);
   VORDB_ASSERT(vnode.durable.clock.covers(view.clock),
@@ -60,7 +60,8 @@ void Announcer::acknowledge_gossip() {
 std::optional<VnodeHeartbeat> Announcer::make_heartbeat(const SharedState& vnode,
                                                         const ReplicationState& state,
                                                         const Turn& turn) {
-  if (vnode.is_erased() || !vnode.durable.has_batch || vnode.has_pending_results())
+  if (vnode.is_erased() || vnode.lifecycle.is_discarded() || !vnode.durable.has_batch ||
+      vnode.has_pending_results())
     return std::nullopt;
   VnodeHeartbeat heartbeat;
   heartbeat.content_hash = vnode.own_view(turn.configuration).content_hash;
@@ -111,13 +112,16 @@ std::optional<Announcer::PeerUpdate> Announcer::receive(const pb::PeerMessage& m
   turn.hlc_upper_bound.request(Hlc{announcement.requested_stable_hlc()});
   if (announcement.wants_reply()) announce({&from.node, 1}, /*request_reply=*/false);
   const PeerView* previous = vnode.peers.find(from.node);
-  update.is_first = vnode.peers.empty();
+  update.is_first = contains(vnode.roles.site_peers, from.node)
+                        ? !vnode.peers.has_any(vnode.roles.site_peers)
+                        : vnode.peers.empty();
   update.is_merging = announcement.merging();
   for (const crdt::VnodeClock::Replica& replica : view.clock.replicas()) {
     if (previous && view.clock.highest_of(replica.id) > previous->clock.highest_of(replica.id))
       update.active_replicas.push_back(replica.id);
   }
-  if (!vnode.peers.update(view)) return std::nullopt;
+  if (!vnode.peers.update(view, vnode.durable.clock, turn.env.clock.monotonic_us()))
+    return std::nullopt;
   return update;
 }
 
@@ -133,7 +137,8 @@ bool Announcer::try_apply_heartbeat(NodeNumber from, const VnodeHeartbeat& heart
     return false;
   }
   if (is_retired(peer->replica, vnode.status.fence, turn.configuration)) return false;
-  vnode.peers.update_times(from, heartbeat.hlc, heartbeat.stable_time, epoch);
+  vnode.peers.update_times(from, heartbeat.hlc, heartbeat.stable_time, epoch,
+                           turn.env.clock.monotonic_us());
   return true;
 }
 

@@ -1,5 +1,6 @@
 #include "core/vnode/replication/catch_up.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -18,13 +19,34 @@ const PeerView* CatchUp::source_view(NodeNumber peer) const {
       vnode.is_erased() || awaits_snapshot_ || contains(turn.blocked_peers, peer))
     return nullptr;
   const PeerView* view = vnode.peers.find_current(peer, vnode.peer_context(turn.configuration));
-  return view && view->is_complete && !vnode.clock.covers(view->clock) ? view : nullptr;
+  if (!view || !view->is_complete || vnode.clock.covers(view->clock)) return nullptr;
+  return contains(vnode.roles.site_peers, peer) || !has_site_source() ? view : nullptr;
 }
 
-uint64_t CatchUp::next_deadline_us() const {
+bool CatchUp::has_site_source() const {
+  // Fewer dots are usually in flight.
+  const uint64_t min_dots = vnode.status.is_complete ? turn.env.knobs.vnode.catch_up_threshold : 0;
+  const std::vector<NodeNumber>& peers = vnode.roles.site_peers;
+  return std::any_of(peers.begin(), peers.end(), [&](NodeNumber peer) {
+    const PeerView* view = turn.is_available(peer) ? source_view(peer) : nullptr;
+    return view && view->clock.count_missing(vnode.clock) > min_dots;
+  });
+}
+
+uint64_t CatchUp::next_deadline_us(NodeNumber source) const {
+  const TransferWindow* window = distant_window(source);
   return turn.env.clock.monotonic_us() +
          turn.env.knobs.vnode.catch_up_timeout_intervals * turn.options.sync_interval_ms * 1000 +
-         kPollIntervalUs;
+         kPollIntervalUs + (window ? window->extra_timeout_us() : 0);
+}
+
+bool CatchUp::try_acquire_slot(NodeNumber source, uint64_t deadline_us) {
+  const VnodeKnobs& knobs = turn.env.knobs.vnode;
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  TransferWindow* window = distant_window(source);
+  return window ? window->acquire(vnode.id, knobs.max_distant_transfers, now_us, deadline_us)
+                : turn.background_limits.catch_ups.acquire(vnode.id, knobs.max_catch_ups, now_us,
+                                                           deadline_us);
 }
 
 // A peer's deltas precede its announcement on the same link, so its own dots are missing only if
@@ -51,9 +73,15 @@ void CatchUp::maybe_queue(NodeNumber peer, bool is_first) {
   const bool due = overdue ||
                    lost.count_missing(vnode.clock) > turn.env.knobs.vnode.catch_up_threshold ||
                    turn.env.buggify(VnodeFaultPoint::kStartCatchUpEarly);
+  // Requests may wait for the writes of this site, so those come first (S9).
+  const bool is_in_site = contains(vnode.roles.site_peers, peer);
+  const bool is_fetching_in_site = state_.is_catching_up_from(vnode.roles.site_peers);
+  const bool starts = due && (!state.is_active() || (is_in_site && !is_fetching_in_site));
   // The peer that announced last is the most likely to be up when a slot becomes free.
-  if ((due && !state.is_active()) || state.session.phase == Phase::kQueued)
-    state.session = {Phase::kQueued, peer, next_deadline_us(), {}};
+  const bool switches = state.session.phase == Phase::kQueued && is_in_site == is_fetching_in_site;
+  if (!starts && !switches) return;
+  if (state.is_active() && peer != state.session.source) stop();
+  state.session = {Phase::kQueued, peer, next_deadline_us(peer), {}};
 }
 
 void CatchUp::record_batch(NodeNumber peer, const pb::Updates& updates) {
@@ -72,8 +100,9 @@ void CatchUp::record_batch(NodeNumber peer, const pb::Updates& updates) {
     if (progress) state_.announcements_.schedule_ack(peer);
     return;
   }
+  record_transfer_latency(peer, session.requested_us);
   if (!progress) return stop();
-  session = {Phase::kMerging, peer, next_deadline_us(), std::move(dots)};
+  session = {Phase::kMerging, peer, next_deadline_us(peer), std::move(dots)};
 }
 
 void CatchUp::advance() {
@@ -82,29 +111,31 @@ void CatchUp::advance() {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   if (session.phase == Phase::kMerging && vnode.durable.clock.covers(session.batch)) {
     state_.announcements_.schedule_ack(session.source);
-    session = {Phase::kQueued, session.source, next_deadline_us(), {}};
+    session = {Phase::kQueued, session.source, next_deadline_us(session.source), {}};
   }
+  if (now_us >= session.deadline_us && session.phase == Phase::kRequested)
+    record_transfer_latency(session.source, session.requested_us);
   if (now_us >= session.deadline_us ||
       (session.phase != Phase::kMerging && !source_view(session.source))) {
     return stop();
   }
-  const uint64_t deadline_us = next_deadline_us();
+  const uint64_t deadline_us = next_deadline_us(session.source);
   // A peer serves only a vnode that is announced as activated, that is, ready to accept data (D8).
   if (session.phase != Phase::kQueued || !vnode.durable.status.is_activated ||
       !turn.background_limits.catch_up_rate.allows(now_us) ||
       turn.env.disk.free_space() == FreeSpace::kCritical ||
-      !turn.background_limits.catch_ups.acquire(vnode.id, turn.env.knobs.vnode.max_catch_ups,
-                                                now_us, deadline_us))
+      !try_acquire_slot(session.source, deadline_us))
     return;
   state_.announcements_.cancel_ack(session.source);  // the request is itself an announcement
   session.phase = Phase::kRequested;
   session.deadline_us = deadline_us;
+  session.requested_us = now_us;
   Announcer(*this, state_).request_catch_up(session.source);
 }
 
 void CatchUp::stop() {
   state_.catch_up_.session = {};
-  turn.background_limits.catch_ups.release(vnode.id);
+  turn.background_limits.release_transfer(vnode.id);
 }
 
 }  // namespace vordb::vnode

@@ -33,7 +33,10 @@ class CatchUp : Component {
  private:
   // Returns the peer's reported state if the peer can supply missing mutations, otherwise null.
   const PeerView* source_view(NodeNumber peer) const;
-  uint64_t next_deadline_us() const;
+  // Whether a peer in this site can supply a large backlog, which spares the link between sites.
+  bool has_site_source() const;
+  bool try_acquire_slot(NodeNumber source, uint64_t deadline_us);
+  uint64_t next_deadline_us(NodeNumber source) const;
   void stop();
 
   ReplicationState& state_;

@@ -126,7 +126,7 @@ void DeltaSender::send_group(const CommitGroup& group) {
     for (const NodeNumber receiver : vnode.roles.receivers) {
       if (turn.env.buggify(VnodeFaultPoint::kDuplicateDelta)) send(receiver, *body->message);
     }
-    send(vnode.roles.receivers, *body->message);
+    send_to_receivers(*body->message);
     body.reset();
   };
   for (size_t next = 0; next < deltas.size();) {
@@ -162,6 +162,16 @@ void DeltaSender::send_group(const CommitGroup& group) {
   if (body) send_body();
 }
 
+// Quorums consist of this site's owners, so other sites are not asked to acknowledge (S8).
+void DeltaSender::send_to_receivers(pb::PeerMessage& message) {
+  const std::span<const NodeNumber> receivers = vnode.roles.receivers;
+  const size_t in_site = vnode.roles.site_receivers;
+  if (in_site != 0) send(receivers.first(in_site), message);
+  if (in_site == receivers.size()) return;
+  for (pb::KeyUpdate& key : *message.mutable_delta()->mutable_keys()) key.clear_origins();
+  send(receivers.subspan(in_site), message);
+}
+
 // An acknowledgement is useless once the partition version (the set of owners) has changed.
 std::optional<Origin> DeltaSender::ack_recipient_of(const Delta& delta) const {
   const std::optional<AckRequest>& request = delta.ack_request;
@@ -183,7 +193,8 @@ void DeltaSender::begin_delta_with_dependencies(std::span<const Delta* const> de
     // Skip peers that are down, or the purge would be resent with every write until they return.
     if (contains(turn.suspected_peers, to)) continue;
     state_.queued_tasks_.push(CollectTask{
-        DeltaWithDependencies{to, origins},
+        DeltaWithDependencies{
+            to, contains(vnode.roles.site_peers, to) ? origins : std::vector<Origin>()},
         CausalDelta::from_dots(CausalDeltaReader(*this, state_).begin({&to, 1}), dots)});
   }
 }

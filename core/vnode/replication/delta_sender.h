@@ -36,6 +36,7 @@ class DeltaSender : Component {
   void resume(OpId op, ReadResult& result);
 
  private:
+  void send_to_receivers(pb::PeerMessage& message);
   void collect_and_send(CollectTask& task, ReadResult* read_result);
   // Sends `causal_delta`, which holds new mutations together with those that they depend on.
   void finish_delta_with_dependencies(const DeltaWithDependencies& delta,

@@ -21,7 +21,8 @@ constexpr uint64_t kUnsolicitedRateDivisor = 8;
 }  // namespace
 
 void Gossip::maybe_begin_round(NodeNumber to, const std::vector<crdt::ReplicaId>& active_replicas) {
-  if (state_.gossip_.in_round(to, /*is_requested=*/true) ||
+  // Another site would get the same repair from every owner of this one, so it must ask (S9).
+  if (!contains(vnode.roles.site_peers, to) || state_.gossip_.in_round(to, /*is_requested=*/true) ||
       turn.env.buggify(VnodeFaultPoint::kDelayGossip))
     return;
   if (!turn.background_limits.gossip_rate.allows(turn.env.clock.monotonic_us())) return;

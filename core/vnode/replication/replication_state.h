@@ -86,10 +86,11 @@ struct CatchUpState {
   };
   struct Session {
     Phase phase = Phase::kIdle;
-    NodeNumber source = 0;     // the peer that sends the mutations
-    uint64_t deadline_us = 0;  // monotonic time at which the current phase times out
-    crdt::VnodeClock batch;    // in kMerging: the mutations being merged
-    VORDB_FIELDS(Session, phase, source, deadline_us, batch)
+    NodeNumber source = 0;      // the peer that sends the mutations
+    uint64_t deadline_us = 0;   // monotonic time at which the current phase times out
+    crdt::VnodeClock batch;     // in kMerging: the mutations being merged
+    uint64_t requested_us = 0;  // in kRequested: when the request was sent
+    VORDB_FIELDS(Session, phase, source, deadline_us, batch, requested_us)
   };
 
   bool is_active() const { return session.phase != Phase::kIdle; }
@@ -104,6 +105,9 @@ struct CatchUpState {
 class ReplicationState {
  public:
   bool is_catching_up() const { return catch_up_.is_active(); }
+  bool is_catching_up_from(std::span<const NodeNumber> sources) const {
+    return is_catching_up() && contains(sources, catch_up_.session.source);
+  }
   // Whether an announcement is due because the vnode has just started or the owners have changed.
   bool has_urgent_announcement() const { return announcements_.is_urgent(); }
   // Whether all peers have been sent an announcement with this hash.

@@ -37,7 +37,7 @@ bool StabilityTracker::try_seal_retired_replicas() {
   const Configuration& configuration = turn.configuration;
   const Fence& fence = vnode.durable.status.fence;
   if (!vnode.durable.has_batch) return false;
-  const auto views = vnode.peers.agreeing_views(vnode.peer_context(configuration));
+  const auto views = vnode.peers.covered_views(vnode.peer_context(configuration));
   if (!views) return false;
   VersionVector highest;
   const auto raise = [&](const ReplicaId& id, uint64_t counter) {
@@ -53,7 +53,6 @@ bool StabilityTracker::try_seal_retired_replicas() {
   raise_clock(vnode.durable.clock);
   raise_all(vnode.durable.unstripped_contexts);
   for (const PeerView* view : *views) {
-    if (!vnode.durable.clock.covers(view->clock)) return false;
     raise_clock(view->clock);
     raise_all(view->sealed_counters);
     raise_all(view->retired_contexts);
@@ -88,8 +87,10 @@ void StabilityTracker::update_stable_time() {
   if (!vnode.status.is_activated || !vnode.durable.has_batch ||
       turn.env.buggify(VnodeFaultPoint::kDelayStableTime))
     return;
-  const auto views = vnode.peers.agreeing_views(vnode.peer_context(turn.configuration));
+  const auto views = vnode.peers.covered_views(vnode.peer_context(turn.configuration));
   if (views) vnode.stable_time.advance(own, vnode.durable.clock, *views);
+  // The next commit may cover a later announcement.
+  vnode.stable_time.is_limited_locally |= vnode.peers.is_lagging();
 }
 
 }  // namespace vordb::vnode

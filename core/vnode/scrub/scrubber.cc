@@ -55,14 +55,14 @@ void Scrubber::compare_if_due() {
 
 void Scrubber::begin(bool is_urgent) {
   state_.progress_.reschedule(turn.env.clock.monotonic_us() + interval_us());
-  if (can_scrub() && state_.progress_.begin(vnode.roles.owners, vnode.self.node, is_urgent))
+  if (can_scrub() && state_.progress_.begin(vnode.roles.all_owners, vnode.self.node, is_urgent))
     compare_range();
 }
 
 void Scrubber::compare_range() {
   if (!can_scrub()) return state_.progress_.stop();
   const NodeNumber peer = state_.progress_.peer();
-  if (!contains(vnode.roles.owners, peer) || state_.progress_.is_out_of_retries() ||
+  if (!contains(vnode.roles.all_owners, peer) || state_.progress_.is_out_of_retries() ||
       turn.env.buggify(VnodeFaultPoint::kAbortScrub))
     return abandon_peer();
   if (!GroupCommitter(*this).require_log_rows()) return;

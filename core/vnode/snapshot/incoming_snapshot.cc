@@ -22,13 +22,16 @@ void IncomingSnapshot::build_request(uint64_t now_us, pb::SnapshotPull* pull) {
   ++session_->attempts;
 }
 
-bool IncomingSnapshot::should_request(uint64_t now_us, const VnodeKnobs& knobs) const {
+bool IncomingSnapshot::should_request(uint64_t now_us, const VnodeKnobs& knobs,
+                                      uint64_t extra_timeout_us) const {
   if (session_->attempts == 0) return session_->due_us <= now_us;
-  return session_->requested_us + knobs.fetch_retry_us < now_us;
+  return session_->requested_us + knobs.fetch_retry_us + extra_timeout_us < now_us;
 }
 
-bool IncomingSnapshot::is_out_of_retries(uint64_t now_us, const VnodeKnobs& knobs) const {
-  return session_->attempts >= knobs.max_fetch_attempts && should_request(now_us, knobs);
+bool IncomingSnapshot::is_out_of_retries(uint64_t now_us, const VnodeKnobs& knobs,
+                                         uint64_t extra_timeout_us) const {
+  return session_->attempts >= knobs.max_fetch_attempts &&
+         should_request(now_us, knobs, extra_timeout_us);
 }
 
 bool IncomingSnapshot::expects(const pb::SnapshotPart& part, NodeNumber from) const {

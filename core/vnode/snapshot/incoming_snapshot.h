@@ -58,10 +58,16 @@ class IncomingSnapshot {
 
   // ---- requests
   void build_request(uint64_t now_us, pb::SnapshotPull* pull);
+  // When the request in flight was sent; nullopt if there is none.
+  std::optional<uint64_t> requested_us() const {
+    return session_->attempts == 0 ? std::nullopt : std::optional(session_->requested_us);
+  }
   // Whether it is time to request the next part, or the last request has timed out.
-  bool should_request(uint64_t now_us, const VnodeKnobs& knobs) const;
+  bool should_request(uint64_t now_us, const VnodeKnobs& knobs,
+                      uint64_t extra_timeout_us = 0) const;
   // Whether the requests for one part have timed out too often, which aborts the session.
-  bool is_out_of_retries(uint64_t now_us, const VnodeKnobs& knobs) const;
+  bool is_out_of_retries(uint64_t now_us, const VnodeKnobs& knobs,
+                         uint64_t extra_timeout_us = 0) const;
 
   // ---- parts
   bool expects(const pb::SnapshotPart& part, NodeNumber from) const;

@@ -42,19 +42,37 @@ void SnapshotReceiver::maybe_fetch(NodeNumber from) {
   if (!(vnode.roles.is_serving() || vnode.needs_snapshot_to_drain()) || !peer) return;
   if (vnode.clock.covers(peer->clock) && !turn.env.buggify(VnodeFaultPoint::kForceSnapshotFetch))
     return;
-  if (turn.incoming_snapshots >= turn.env.knobs.vnode.max_fetches ||
-      turn.env.buggify(VnodeFaultPoint::kDelaySnapshotFetch))
+  // Transfers from distant nodes mostly wait, and have their own limit.
+  const VnodeKnobs& knobs = turn.env.knobs.vnode;
+  const uint64_t limit =
+      knobs.max_fetches + (distant_window(from) ? knobs.max_distant_transfers
+                                                : turn.background_limits.distant_transfer_count());
+  if (turn.incoming_snapshots >= limit || turn.env.buggify(VnodeFaultPoint::kDelaySnapshotFetch) ||
+      !try_acquire_slot(from))
     return snapshot.set_queued_source(from);
   ++turn.incoming_snapshots;
-  VORDB_ASSERT(turn.incoming_snapshots <= turn.env.knobs.vnode.max_fetches,
-               "the number of incoming snapshots per shard must not exceed max_fetches");
   snapshot.begin(from, new_session_id());
   request_part();
 }
 
+bool SnapshotReceiver::try_acquire_slot(NodeNumber source) {
+  const VnodeKnobs& knobs = turn.env.knobs.vnode;
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  TransferWindow* window = distant_window(source);
+  return !window || window->acquire(vnode.id, knobs.max_distant_transfers, now_us,
+                                    now_us + knobs.fetch_retry_us + window->extra_timeout_us());
+}
+
 void SnapshotReceiver::request_part() {
+  const NodeNumber source = state_.incoming_.source();
+  // A request that has timed out is repeated even without a slot, so that the session can end.
+  const std::optional<uint64_t> unanswered_us = state_.incoming_.requested_us();
+  if (unanswered_us) record_transfer_latency(source, *unanswered_us);
+  if (!try_acquire_slot(source) && !unanswered_us) return;
   pb::PeerMessage message;
   state_.incoming_.build_request(turn.env.clock.monotonic_us(), message.mutable_snapshot_pull());
+  const TransferWindow* window = distant_window(source);
+  message.mutable_snapshot_pull()->set_large(window && window->is_fast());
   if (turn.env.buggify(VnodeFaultPoint::kDuplicatePartRequest))
     send(state_.incoming_.source(), message);
   send(state_.incoming_.source(), message);
@@ -66,6 +84,8 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
   if (snapshot.should_abort(part, from) || turn.env.buggify(VnodeFaultPoint::kAbortSnapshotFetch))
     return abort_session();
   if (!snapshot.is_next_part(part)) return;
+  if (const auto requested_us = snapshot.requested_us())
+    record_transfer_latency(from.node, *requested_us);
   snapshot.begin_part(part, from);
   MergeTask common;
   common.from = from;
@@ -92,6 +112,7 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
   if (part.last()) {
     // The local entries must not change between their comparison and the final batch.
     vnode.tasks.pause_key_tasks();
+    turn.background_limits.release_transfer(vnode.id);
     return advance();
   }
   // poll() sends the request if the rate limit demands a longer pause.
@@ -120,10 +141,12 @@ void SnapshotReceiver::poll() {
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const bool sender_left = !contains(vnode.roles.peers, snapshot.source());
+  const TransferWindow* window = distant_window(snapshot.source());
+  const uint64_t extra_us = window ? window->extra_timeout_us() : 0;
   // A corrupt vnode accepts no parts.
-  if (sender_left || vnode.is_corrupt() || snapshot.is_out_of_retries(now_us, knobs))
+  if (sender_left || vnode.is_corrupt() || snapshot.is_out_of_retries(now_us, knobs, extra_us))
     return abort_session();
-  if (snapshot.should_request(now_us, knobs) ||
+  if (snapshot.should_request(now_us, knobs, extra_us) ||
       turn.env.buggify(VnodeFaultPoint::kRequestPartWithoutDelay))
     request_part();
 }
@@ -267,6 +290,7 @@ void SnapshotReceiver::add_logged_dots(const SnapshotTail& tail) {
 }
 
 void SnapshotReceiver::abort_session() {
+  turn.background_limits.release_transfer(vnode.id);
   state_.incoming_.end();
   --turn.incoming_snapshots;
   vnode.tasks.resume_key_tasks();

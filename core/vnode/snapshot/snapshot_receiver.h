@@ -40,6 +40,8 @@ class SnapshotReceiver : Component {
   }
 
  private:
+  // Acquires or renews the slot that a request to a distant `source` needs.
+  bool try_acquire_slot(NodeNumber source);
   void request_part();
   void scan_local_entries(SnapshotScanTask task, ReadResult* read_result);
   // Buffers a scanned record of a Redis key, because changing one entry requires the key's header

@@ -37,7 +37,7 @@ void SnapshotSender::handle_request(const pb::SnapshotPull& pull, NodeNumber fro
     const uint64_t id = new_session_id();
     sessions.begin(from, pull, id, turn.env.disk.open_snapshot(), now_us);
   }
-  read_part(SnapshotSendTask{from, /*page=*/std::nullopt}, /*read_result=*/nullptr);
+  read_part(SnapshotSendTask{from, /*page=*/std::nullopt, pull.large()}, /*read_result=*/nullptr);
 }
 
 void SnapshotSender::reject(const pb::SnapshotPull& pull, NodeNumber from) {
@@ -83,10 +83,11 @@ void SnapshotSender::read_part(SnapshotSendTask task, ReadResult* read_result) {
   }
 }
 
-PartLimits SnapshotSender::part_limits() const {
+PartLimits SnapshotSender::part_limits(const SnapshotSendTask& task) const {
   if (turn.env.buggify(VnodeFaultPoint::kSingleRecordSnapshotPart))
     return {.records = 1, .bytes = 1};
-  return {uint32_t(turn.env.knobs.vnode.part_records), turn.env.knobs.vnode.part_bytes};
+  const uint64_t factor = task.is_large ? 4 : 1;
+  return {uint32_t(factor * turn.env.knobs.vnode.part_records), turn.env.knobs.vnode.part_bytes};
 }
 
 std::optional<ReadRequest> SnapshotSender::next_read(const SnapshotSession& session,
@@ -100,12 +101,12 @@ std::optional<ReadRequest> SnapshotSender::next_read(const SnapshotSession& sess
     const CausalDelta::Bounds bounds{vnode.id, session.disk_snapshot, turn.options.max_reply_bytes,
                                      BodyLimits::of(turn.env.knobs.vnode),
                                      crdt::VnodeClock(vnode.log.trimmed_through())};
-    if (!task.page) task.page = SnapshotPage(bounds, part_limits(), session.begin);
+    if (!task.page) task.page = SnapshotPage(bounds, part_limits(task), session.begin);
     return task.page->next_read(column_family(), turn.configuration);
   }
   ReadRequest rows = table_read(session.begin.table);
   rows.begin.append(session.begin.name);
-  const PartLimits limits = part_limits();
+  const PartLimits limits = part_limits(task);
   rows.limit_records = limits.records;
   rows.limit_bytes = limits.bytes;
   rows.snapshot = session.disk_snapshot;

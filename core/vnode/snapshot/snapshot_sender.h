@@ -36,7 +36,7 @@ class SnapshotSender : Component {
  private:
   void read_part(SnapshotSendTask task, ReadResult* read_result);
   absl::Status consume_clock(NodeNumber to, const ReadResult& result);
-  PartLimits part_limits() const;
+  PartLimits part_limits(const SnapshotSendTask& task) const;
   // Returns the next read, or nullopt if `task.page` is complete.
   std::optional<ReadRequest> next_read(const SnapshotSession& session, SnapshotSendTask& task);
   // Sends `task.page` if the part consists of entries, otherwise `rows`.

@@ -20,7 +20,8 @@ struct SnapshotSendTask {
 
   NodeNumber to = 0;
   std::optional<SnapshotPage> page;  // set if the part consists of entries
-  VORDB_FIELDS(SnapshotSendTask, to, page)
+  bool is_large = false;             // the receiver has requested a larger part
+  VORDB_FIELDS(SnapshotSendTask, to, page, is_large)
 };
 
 // Scans the local entries at the end of an incoming snapshot, to find those that the snapshot

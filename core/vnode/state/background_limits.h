@@ -20,7 +20,9 @@ class SlotLeases {
   // `max_slots`.
   bool acquire(PlacementId id, uint64_t max_slots, uint64_t now_us, uint64_t expiry_us) {
     std::erase_if(expiry_us_, [&](const auto& lease) { return lease.second <= now_us; });
-    if (!expiry_us_.contains(id) && expiry_us_.size() >= max_slots) {
+    // If the limit has shrunk, the excess leases are not renewed.
+    if (expiry_us_.size() - expiry_us_.count(id) >= max_slots) {
+      expiry_us_.erase(id);
       is_contended_ = true;
       return false;
     }
@@ -30,6 +32,7 @@ class SlotLeases {
   void release(PlacementId id) {
     if (expiry_us_.erase(id) > 0 && std::exchange(is_contended_, false)) is_wakeup_pending_ = true;
   }
+  size_t size() const { return expiry_us_.size(); }
   // Returns true once after the release of a slot for which another vnode may be waiting.
   bool take_wakeup() { return std::exchange(is_wakeup_pending_, false); }
 
@@ -38,6 +41,45 @@ class SlotLeases {
   bool is_contended_ = false;
   bool is_wakeup_pending_ = false;
   VORDB_FIELDS(SlotLeases, expiry_us_, is_contended_, is_wakeup_pending_)
+};
+
+// Limits the vnodes that have a request for data in flight to one distant node (S9). Each waits for
+// its response, so a long round trip needs many of them, while a slow link is congested by a few.
+// As in TCP Vegas (Brakmo and Peterson, 1995), the limit follows the queueing delay.
+class TransferWindow {
+ public:
+  static constexpr uint64_t kMaxDelayUs = 250'000;
+  static constexpr uint64_t kMaxExtraTimeoutUs = 20'000'000;
+
+  // See SlotLeases. `max_slots` caps the window.
+  bool acquire(PlacementId id, uint64_t max_slots, uint64_t now_us, uint64_t expiry_us) {
+    size_ = std::min(size_, max_slots);
+    return slots_.acquire(id, size_, now_us, expiry_us);
+  }
+  SlotLeases& slots() { return slots_; }
+  const SlotLeases& slots() const { return slots_; }
+
+  // Records that a request was answered, or has timed out, after `latency_us`.
+  void record_latency(uint64_t latency_us, uint64_t round_trip_us, uint64_t now_us) {
+    latency_us_ = std::max(latency_us, latency_us_ - latency_us_ / 4);
+    if (latency_us <= round_trip_us + kMaxDelayUs) {
+      if (2 * slots_.size() >= size_) ++size_;
+    } else if (now_us >= last_decrease_us_ + latency_us) {  // it was sent after the last decrease
+      size_ = std::max<uint64_t>(size_ / 2, 1);
+      last_decrease_us_ = now_us;
+    }
+  }
+  // The time to add to a request's timeout. A repeated request would add to the congestion.
+  uint64_t extra_timeout_us() const { return std::min(2 * latency_us_, kMaxExtraTimeoutUs); }
+  // Whether the link has carried many transfers at once without delay.
+  bool is_fast() const { return size_ >= 16; }
+
+ private:
+  SlotLeases slots_;
+  uint64_t size_ = 2;
+  uint64_t latency_us_ = 0;  // a recent maximum
+  uint64_t last_decrease_us_ = 0;
+  VORDB_FIELDS(TransferWindow, slots_, size_, latency_us_, last_decrease_us_)
 };
 
 // Rate-limits transfers whose size is known only afterwards: check allows(), transfer the data, and
@@ -78,12 +120,30 @@ class ExpansionBudget {
 };
 
 struct BackgroundLimits {
-  SlotLeases catch_ups;  // concurrent transfers of missed mutations
+  SlotLeases catch_ups;  // concurrent transfers of missed mutations from nearby nodes
+  std::map<NodeNumber, TransferWindow> distant_transfers;  // catch-ups and snapshots, by source
   ByteRateLimit catch_up_rate;
   ByteRateLimit gossip_rate;  // anti-entropy data that the peer did not request
   SlotLeases fast_scans;      // concurrent garbage collection scans that have fallen behind
   ExpansionBudget expansions;
-  VORDB_FIELDS(BackgroundLimits, catch_ups, catch_up_rate, gossip_rate, fast_scans, expansions)
+
+  void release_transfer(PlacementId id) {
+    catch_ups.release(id);
+    for (auto& [source, window] : distant_transfers) window.slots().release(id);
+  }
+  // Returns true once after the release of a slot for which a catch-up may be waiting.
+  bool take_transfer_wakeup() {
+    bool is_due = catch_ups.take_wakeup();
+    for (auto& [source, window] : distant_transfers) is_due |= window.slots().take_wakeup();
+    return is_due;
+  }
+  size_t distant_transfer_count() const {
+    size_t count = 0;
+    for (const auto& [source, window] : distant_transfers) count += window.slots().size();
+    return count;
+  }
+  VORDB_FIELDS(BackgroundLimits, catch_ups, distant_transfers, catch_up_rate, gossip_rate,
+               fast_scans, expansions)
 };
 
 }  // namespace vordb::vnode

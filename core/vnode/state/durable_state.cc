@@ -22,6 +22,7 @@ void encode_status(const ReplicaStatus& from, pb::VnodeState* to) {
   to->set_complete(from.is_complete);
   to->set_synced(from.can_serve_reads);
   to->set_results_since(from.results_since_epoch);
+  to->set_created_epoch(from.created_epoch);
 }
 
 ReplicaStatus decode_status(const pb::VnodeState& from) {
@@ -44,6 +45,7 @@ ReplicaStatus decode_status(const pb::VnodeState& from) {
   status.is_complete = from.complete();
   status.can_serve_reads = from.synced();
   status.results_since_epoch = from.results_since();
+  status.created_epoch = from.created_epoch();
   return status;
 }
 

@@ -23,9 +23,11 @@ struct ReplicationStats {
   // Gossip: mutations sent by anti-entropy to owners that have missed them.
   uint64_t gossip_keys = 0;
   uint64_t gossip_bytes = 0;
+  // Messages from other sites whose timestamps were too far ahead (S12).
+  uint64_t ignored_future_messages = 0;
   VORDB_FIELDS(ReplicationStats, snapshot_bytes_received, snapshot_bytes_sent,
                snapshot_entries_received, received_snapshots, delta_messages, delta_keys,
-               delta_bytes, gossip_keys, gossip_bytes)
+               delta_bytes, gossip_keys, gossip_bytes, ignored_future_messages)
 };
 
 // Results of scrubs, which compare the data of two owners range by range, using hashes.

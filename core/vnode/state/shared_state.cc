@@ -16,6 +16,7 @@ SharedState::SharedState(PlacementId placement, const VnodeInit& init,
       time(init.hlc_floor),
       log(placement),
       tasks(init.first_op) {
+  status.created_epoch = configuration.epoch;
   update_roles(configuration);
   // There is no fence to learn (D8) if the placement still has its initial owners, so that nothing
   // was written before, or if no other node can have data. Both values below are epochs: that of
@@ -90,6 +91,7 @@ void SharedState::update_roles(const Configuration& configuration) {
   roles = compute_roles(configuration, id, self.node);
   peers.retain_peers(roles.peers);
   lifecycle.set_current_move(roles.move_epoch);
+  if (status.created_epoch < roles.lost_epoch) lifecycle.discard();
   // No other owner can have results of idempotent requests that this one would have to wait for.
   if (is_sole_owner()) status.results_since_epoch = roles.idempotency_owner_since;
 }

@@ -86,7 +86,7 @@ VnodeHarness::VnodeHarness(NodeNumber nodes, size_t cache_bytes, const Knobs& kn
     member.node_id = "n" + std::to_string(n);
     member.admission_epoch = kFirstEpoch;
     configuration_.members.push_back(member);
-    configuration_.partitions[0].owners.push_back(n);
+    configuration_.partitions[0].sites[0].owners.push_back(n);
   }
   for (NodeNumber n = 1; n <= nodes; ++n) {
     nodes_.push_back(std::make_unique<Node>(n, packets, knobs_));
@@ -196,8 +196,8 @@ void VnodeHarness::wipe(NodeNumber node, bool notify_others) {
   Partition& partition = configuration_.partitions[0];
   partition.partition_version = at(node).incarnation = ++configuration_.epoch;
   // The first owner deduplicates idempotency keys (D17), and has lost their results.
-  if (partition.owners.front() == node)
-    partition.idempotency_owner_since = partition.partition_version;
+  if (partition.sites[0].owners.front() == node)
+    partition.sites[0].idempotency_owner_since = partition.partition_version;
   at(node).configuration = configuration_;
   start(at(node));
   if (!notify_others) return;
@@ -237,14 +237,14 @@ void VnodeHarness::drop_bucket(BucketId bucket) {
 
 void VnodeHarness::set_idempotency_owner(NodeNumber node) {
   Partition& partition = configuration_.partitions[0];
-  std::erase(partition.owners, node);
-  partition.owners.insert(partition.owners.begin(), node);
-  partition.partition_version = partition.idempotency_owner_since = ++configuration_.epoch;
+  std::erase(partition.sites[0].owners, node);
+  partition.sites[0].owners.insert(partition.sites[0].owners.begin(), node);
+  partition.partition_version = partition.sites[0].idempotency_owner_since = ++configuration_.epoch;
 }
 
 void VnodeHarness::start_draining(NodeNumber node) {
   Partition& partition = configuration_.partitions[0];
-  std::erase(partition.owners, node);
+  std::erase(partition.sites[0].owners, node);
   partition.draining_owners.push_back(node);
   partition.partition_version = ++configuration_.epoch;
 }
@@ -252,7 +252,7 @@ void VnodeHarness::start_draining(NodeNumber node) {
 void VnodeHarness::restore_owner(NodeNumber node) {
   Partition& partition = configuration_.partitions[0];
   std::erase(partition.draining_owners, node);
-  partition.owners.push_back(node);
+  partition.sites[0].owners.push_back(node);
   partition.partition_version = ++configuration_.epoch;
 }
 

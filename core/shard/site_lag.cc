@@ -1,0 +1,34 @@
+#include "core/shard/site_lag.h"
+
+#include <algorithm>
+
+namespace vordb {
+
+std::vector<SiteLag> site_lags(const Configuration& configuration, NodeNumber self,
+                               const ShardStats& first,
+                               const std::map<NodeNumber, PeerStats>& peers) {
+  std::vector<SiteLag> lags;
+  for (SiteId site = 0; site < configuration.sites.size(); ++site) {
+    if (site == configuration.site_of(self)) continue;
+    SiteLag lag{configuration.sites[site]};
+    uint64_t silence_ms = UINT64_MAX;
+    for (const NodeNumber node : configuration.site_members(site)) {
+      const auto seen = first.peers.find(node);
+      if (seen == first.peers.end()) continue;
+      silence_ms = std::min(silence_ms, seen->second.silence_ms);
+      // The other members of the site have the writes of one that has failed.
+      if (contains(first.unresponsive_members, node)) continue;
+      if (!lag.is_reachable || seen->second.round_trip_us < lag.round_trip_us)
+        lag.round_trip_us = seen->second.round_trip_us;
+      lag.is_reachable = true;
+      if (const auto peer = peers.find(node); peer != peers.end())
+        lag.lag_ms = std::max(lag.lag_ms, peer->second.lag_ms);
+    }
+    if (silence_ms == UINT64_MAX) continue;
+    if (!lag.is_reachable) lag.lag_ms = silence_ms;
+    lags.push_back(std::move(lag));
+  }
+  return lags;
+}
+
+}  // namespace vordb
