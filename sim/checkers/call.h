@@ -37,9 +37,10 @@ struct Call {
   uint64_t id = 0;  // 1, 2, ...: never reused in a run
   uint32_t client = 0;
   UserId user = kAdminUser;
-  uint32_t node = 0;       // target of the latest attempt
-  bool is_pinned = false;  // must be sent to `node` only
-  bool is_audit = false;   // a read of the final audit, after all writes have propagated
+  uint32_t node = 0;             // target of the latest attempt
+  bool is_pinned = false;        // must be sent to `node` only
+  std::optional<uint32_t> site;  // all attempts must be sent to this site
+  bool is_audit = false;         // a read of the final audit, after all writes have propagated
   Operation operation = Operation::kPing;
   uint32_t bucket = 0;               // index in the WorkloadKeyspace
   uint32_t key = 0;                  // index in the bucket

@@ -27,12 +27,14 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
     // The quorum exceeds the number of existing or reachable nodes, or a disk is unresponsive.
     // Requests may also time out while a process is paused.
     case ErrorCode::kUnavailable:
-      return needed > context_->shape.nodes || causes.corruption || causes.node_starting ||
-             causes.stall || causes.overload || cluster_faulty || ahead || raced_with_drop ||
-             context_->may_have_stale_table(call) ||
+      return needed > std::min(context_->shape.nodes, causes.site_size) ||
+             (causes.site_lag && !call.context.empty()) || causes.corruption ||
+             causes.node_starting || causes.stall || causes.overload || cluster_faulty || ahead ||
+             raced_with_drop || context_->may_have_stale_table(call) ||
              (causes.transfer_backoff && error.message == coordinator::kOverloadedMessage);
     case ErrorCode::kBadRequest:
-      return call.is_context_tampered || std::max(call.w, call.r) > plan.config.replication_n;
+      return call.is_context_tampered || (causes.forced_recovery && !call.context.empty()) ||
+             std::max(call.w, call.r) > plan.config.replication_n;
     case ErrorCode::kDiskFull:
       return causes.disk_full;
     case ErrorCode::kCorrupt:

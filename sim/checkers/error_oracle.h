@@ -1,6 +1,7 @@
 // Checks that every error returned to a client has a legitimate cause, such as an injected fault.
 #pragma once
 
+#include <cstdint>
 #include "sim/checkers/oracle.h"
 #include "sim/random/bound_ref.h"
 
@@ -22,6 +23,9 @@ struct ErrorCauses {
   bool overload = false;    // a fixed-rate load may have exceeded the capacity
   // A fault may have slowed down a transfer, so the node still sheds large transfers (I10).
   bool transfer_backoff = false;
+  uint32_t site_size = UINT32_MAX;  // the number of serving nodes in the target node's site
+  bool forced_recovery = false;     // it has invalidated the causal contexts
+  bool site_lag = false;            // a link between sites was saturated
 };
 
 class ErrorOracle {

@@ -66,6 +66,7 @@ constexpr const char* kPropertyNames[kPropertyCount] = {"register_no_phantom_val
                                                         "tampered_context_rejected",
                                                         "quorum_available",
                                                         "queues_bounded",
+                                                        "stable_time_advances",
                                                         "goodput_recovery",
                                                         "load_shedding",
                                                         "log_bounded",

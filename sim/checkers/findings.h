@@ -73,6 +73,7 @@ enum class Property : uint8_t {
   kTamperedContextRejected,  // C32
   kQuorumAvailable,          // I10
   kQueuesBounded,            // I10
+  kStableTimeAdvances,       // S10
   kGoodputRecovery,          // I8
   kLoadShedding,             // I8
   kLogBounded,               // I8

@@ -24,7 +24,7 @@ bool OracleContext::is_strict(uint32_t bucket) const {
   if (is_single_node()) return true;
   const WorkloadBucket& plan = keyspace.bucket(bucket);
   const BucketConfig& config = plan.config;
-  return !plan.recreate_during_run &&
+  return !plan.recreate_during_run && (shape.sites == 1 || plan.site) &&
          config.write_quorum + config.read_quorum > config.replication_n;
 }
 
@@ -34,7 +34,7 @@ uint32_t OracleContext::executing_node(const Call& call) const {
   // owner serves one with a causal token. A node's bucket table may also be stale.
   const bool anywhere =
       !call.request_token.empty() || !call.context.empty() || plan.recreate_during_run;
-  const bool own = shape.is_stable && plan.config.replication_n >= shape.nodes;
+  const bool own = shape.is_stable && plan.config.replication_n >= shape.nodes_per_site();
   // A mutation of an expired set or counter that is still being purged may be forwarded too.
   const bool purges =
       call.is_mutation() && plan.config.ttl_seconds > 0 && plan.config.type != BucketType::kLww;
@@ -195,6 +195,14 @@ std::shared_ptr<const SessionGuarantee> OracleDispatcher::implied_guarantee(
 void OracleDispatcher::on_disks_lost(Step step, uint32_t disks) {
   for (uint32_t bucket = 0; bucket < impl_->context.losses.size(); ++bucket) {
     if (impl_->context.keyspace.bucket(bucket).config.write_quorum > disks) continue;
+    impl_->context.losses[bucket].last_disk_loss = step;
+    impl_->oracle_for(bucket).on_possible_loss(bucket);
+  }
+}
+
+void OracleDispatcher::on_site_lost(Step step) {
+  for (uint32_t bucket = 0; bucket < impl_->context.losses.size(); ++bucket) {
+    if (impl_->context.keyspace.bucket(bucket).site) continue;
     impl_->context.losses[bucket].last_disk_loss = step;
     impl_->oracle_for(bucket).on_possible_loss(bucket);
   }

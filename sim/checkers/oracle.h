@@ -8,7 +8,8 @@
 //
 // The checks depend on the bucket's consistency level:
 // - Strict (W+R > N, or a single node): a read through any node sees every write that was
-//   acknowledged before the read began.
+//   acknowledged before the read began. With several sites, this requires that only one uses the
+//   bucket.
 // - Weak: a read may be stale, but returns only data that was written. The read sees the writes
 //   covered by its causal context and the writes that the serving node acknowledged. The final
 //   audit, which reads all keys after the replicas have converged, must be up to date.
@@ -30,6 +31,9 @@ struct ClusterShape {
   uint32_t nodes = 1;  // including those that join or leave
   // No node joins or leaves during the run, and no disk is lost or corrupted.
   bool is_stable = true;
+  uint32_t sites = 1;  // the nodes are assigned round-robin
+
+  uint32_t nodes_per_site() const { return (nodes + sites - 1) / sites; }
 };
 
 inline constexpr uint32_t kNodeUnknown = UINT32_MAX;
@@ -147,6 +151,8 @@ class OracleDispatcher {
                                                             const ClientReply& reply);
   // `disks` disks were lost at once. Writes with W <= `disks` may have been lost.
   void on_disks_lost(Step step, uint32_t disks);
+  // A site was lost, with all writes that it had not replicated. No bucket is restricted to it.
+  void on_site_lost(Step step);
 
   // An attempt failed, but the call has not ended: it is retried, or its outcome is unknown.
   void on_attempt_failed(const Call& call, const ClientError& error, const ErrorCauses& causes);

@@ -131,6 +131,9 @@ const char* describe_property(Property property) {
              "healthy.";
     case Property::kQueuesBounded:
       return "Under permanent faults and under overload, the queues of every node stay bounded.";
+    case Property::kStableTimeAdvances:
+      return "While all sites are connected, garbage collection keeps advancing under continuous "
+             "writes.";
     case Property::kGoodputRecovery:
       return "Within recovery_ms after a disturbance, at least 90% of a fixed-rate load succeeds "
              "again.";

@@ -17,17 +17,18 @@ namespace vordb::sim {
 struct WorkloadBucket {
   BucketConfig config;
   uint32_t keys = 1;
-  uint32_t elements = 1;             // sets: number of distinct elements
-  uint32_t max_value_bytes = 0;      // registers: maximum size, excluding the writer's ID
-  bool is_default = false;           // one of the three built-in buckets
-  bool recreate_during_run = false;  // deleted and recreated during the run
-  bool large_set = false;            // a set that is read in pages
-  bool open_loop = false;            // used only by the fixed-rate load generator
-  bool is_scripted = false;          // used only by scripted steps
+  uint32_t elements = 1;              // sets: number of distinct elements
+  uint32_t max_value_bytes = 0;       // registers: maximum size, excluding the writer's ID
+  bool is_default = false;            // one of the three built-in buckets
+  bool recreate_during_run = false;   // deleted and recreated during the run
+  bool large_set = false;             // a set that is read in pages
+  bool open_loop = false;             // used only by the fixed-rate load generator
+  bool is_scripted = false;           // used only by scripted steps
+  std::optional<uint32_t> site = {};  // the only site through which clients use it
 
   bool has_random_clients() const { return !open_loop && !is_scripted; }
   VORDB_FIELDS(WorkloadBucket, config, keys, elements, max_value_bytes, is_default,
-               recreate_during_run, large_set, open_loop, is_scripted)
+               recreate_during_run, large_set, open_loop, is_scripted, site)
 };
 
 class WorkloadKeyspace {

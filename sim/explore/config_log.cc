@@ -16,7 +16,7 @@ constexpr uint16_t kPartition = 0;
 }  // namespace
 
 bool ConfigLog::can_cut_over(const SmallCluster& cluster) const {
-  const uint64_t move = newest().partitions[kPartition].move_epoch;
+  const uint64_t move = newest().partitions[kPartition].sites[0].move_epoch;
   const auto is_caught_up = [&](NodeNumber node, PlacementId placement) {
     const auto report = cluster.move_reports().find(node - 1);
     if (report == cluster.move_reports().end()) return false;
@@ -26,7 +26,7 @@ bool ConfigLog::can_cut_over(const SmallCluster& cluster) const {
              c.move() == move;
     });
   };
-  return cluster::has_cutover_quorum(newest(), kPartition, is_caught_up);
+  return cluster::has_cutover_quorum(newest(), kPartition, 0, is_caught_up);
 }
 
 std::optional<Configuration> ConfigLog::next_with(const ConfigEntry& entry,
@@ -41,12 +41,12 @@ std::optional<Configuration> ConfigLog::next_with(const ConfigEntry& entry,
     case ConfigEntry::Kind::kMove: {
       std::vector<NodeNumber> owners;
       for (const size_t owner : entry.owners) owners.push_back(SmallCluster::number(owner));
-      cluster::move_partition(next, kPartition, std::move(owners));
+      cluster::move_partition(next, kPartition, 0, std::move(owners));
       break;
     }
     case ConfigEntry::Kind::kCutOver:
       if (!can_cut_over(cluster)) return std::nullopt;
-      cluster::cut_over(next, kPartition);
+      cluster::cut_over(next, kPartition, 0);
       break;
     case ConfigEntry::Kind::kLeave:
       if (cluster::has_role_in_ring(next, node)) return std::nullopt;

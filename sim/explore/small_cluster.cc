@@ -96,7 +96,7 @@ bool SmallCluster::are_owners_identical(const Configuration& configuration,
   const std::string begin = vnode::table_begin(placement, vnode::Table::kEntries);
   const std::string end = vnode::table_end(placement, vnode::Table::kEntries);
   const MemoryDisk::Records* first = nullptr;
-  for (const NodeNumber owner : configuration.owners(placement)) {
+  for (const NodeNumber owner : configuration.owners(placement, 0)) {
     if (!is_up(owner - 1)) continue;
     const MemoryDisk::Records& records = at(owner - 1).disk.records();
     if (!first) first = &records;

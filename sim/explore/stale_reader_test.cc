@@ -52,7 +52,7 @@ TEST_CASE(
        ++ticks) {
     cluster.run(1);
   }
-  REQUIRE(config_log.newest().partitions[0].move_epoch == 0);
+  REQUIRE(config_log.newest().partitions[0].sites[0].move_epoch == 0);
   for (const size_t node : {3, 4}) cluster.send_config(node, config_log.newest());
   settle_among(cluster, {3, 4});
 

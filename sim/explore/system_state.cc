@@ -23,17 +23,17 @@ std::string text_of(const Partition& partition) {
     for (const NodeNumber node : nodes) text += std::to_string(node - 1);
     return text + "}";
   };
-  std::string text = list(partition.owners);
-  if (partition.move_epoch != 0) text += "->" + list(partition.next_owners);
+  std::string text = list(partition.sites[0].owners);
+  if (partition.sites[0].move_epoch != 0) text += "->" + list(partition.sites[0].next_owners);
   if (!partition.draining_owners.empty()) text += ", draining: " + list(partition.draining_owners);
-  for (const Home& home : partition.homes) text += ", home: " + list({home.node});
+  for (const Home& home : partition.sites[0].homes) text += ", home: " + list({home.node});
   return text;
 }
 
 bool are_owners(const std::vector<size_t>& nodes, const Partition& partition) {
-  return nodes.size() == partition.owners.size() &&
+  return nodes.size() == partition.sites[0].owners.size() &&
          std::all_of(nodes.begin(), nodes.end(), [&](size_t node) {
-           return contains(partition.owners, SmallCluster::number(node));
+           return contains(partition.sites[0].owners, SmallCluster::number(node));
          });
 }
 
@@ -255,7 +255,7 @@ std::optional<Step> SystemState::config_step() const {
 std::string SystemState::nonterminal_reason() const {
   if (runs_paxos()) return admin_workload_.unsettled_reason(cluster_);
   if (has_remaining_entries()) return "a configuration entry of the model never becomes enabled";
-  if (config_log_.newest().partitions[0].move_epoch != 0)
+  if (config_log_.newest().partitions[0].sites[0].move_epoch != 0)
     return "the partition move is still in progress";
   if (!is_config_stable()) return "former owners have not completed their handoff";
   if (clients_.pending_requests() > 0) return "a client request is still pending";
@@ -264,7 +264,8 @@ std::string SystemState::nonterminal_reason() const {
 
 bool SystemState::is_config_stable() const {
   const Partition& partition = config_log_.newest().partitions[0];
-  return !has_remaining_entries() && partition.move_epoch == 0 && partition.draining_owners.empty();
+  return !has_remaining_entries() && partition.sites[0].move_epoch == 0 &&
+         partition.draining_owners.empty();
 }
 
 void SystemState::notify_all() {

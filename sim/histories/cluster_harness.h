@@ -14,7 +14,7 @@
 
 namespace vordb::sim {
 
-class ClusterHarness final : public TestCluster {
+class ClusterHarness : public TestCluster {
  public:
   static constexpr uint16_t kShards = 2;
 
@@ -64,6 +64,8 @@ class ClusterHarness final : public TestCluster {
   const std::string& last_rejection(size_t node) const { return rejections_.at(node).last; }
 
   // ---- time
+  // Shifts the wall clock of a node.
+  void set_clock_error(size_t node, int64_t ms) { edit(node).clock_error_ms = ms; }
   // Delivers all messages and makes all batches durable, until the cluster is quiescent.
   void settle();
   // Ticks every shard for `ms` milliseconds and settles after each tick.

@@ -35,13 +35,13 @@ struct Cluster {
     open.bucket = "redis-0";
     harness.submit(0, open);
     harness.run_for(3'000);
-    const auto owners = harness.shard(0).configuration()->owners(placement);
+    const auto owners = harness.shard(0).configuration()->owners(placement, 0);
     a = owners[0] - 1, b = owners[1] - 1, c = owners[2] - 1;
     REQUIRE(home(a) == a);
   }
 
   size_t home(size_t seen_by) {
-    return harness.shard(seen_by).configuration()->home(placement).node - 1;
+    return harness.shard(seen_by).configuration()->home(placement, 0).node - 1;
   }
   // Returns the reply, or the message of the error.
   std::string await(ClientId client) {

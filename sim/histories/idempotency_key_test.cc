@@ -47,7 +47,7 @@ struct Takeover {
     harness.drop_data_from(0);
     std::vector<int> here;
     for (int key = 0; key < kKeys; ++key) {
-      if (before->idempotency_owner(placement_of(bucket, key, *before)) != harness.number(0))
+      if (before->idempotency_owner(placement_of(bucket, key, *before), 0) != harness.number(0))
         continue;
       const ClientReply* done = harness.execute(0, make_request(operation, key));
       REQUIRE(done != nullptr);
@@ -59,7 +59,7 @@ struct Takeover {
     const auto after = harness.shard(0).configuration();
     REQUIRE(after->members.size() == 4);
     for (const int key : here) {
-      if (after->idempotency_owner(placement_of(bucket, key, *after)) != harness.number(0))
+      if (after->idempotency_owner(placement_of(bucket, key, *after), 0) != harness.number(0))
         keys.push_back(key);
     }
     REQUIRE(!keys.empty());
@@ -106,7 +106,7 @@ TEST_CASE("idempotency keys: the coordinator recovers a lost reply by resending 
   harness.run_for(20'000);
   const auto configuration = harness.shard(0).configuration();
   const NodeNumber owner =
-      configuration->idempotency_owner(placement_of(kDefaultCounter, 0, *configuration));
+      configuration->idempotency_owner(placement_of(kDefaultCounter, 0, *configuration), 0);
   const size_t coordinator = owner == harness.number(0) ? 1 : 0;
   int replies = 0;
   harness.drop_filter = [&](const pb::PeerMessage& message) {

@@ -112,6 +112,7 @@ class Cluster {
     collect_samples();
     make_bootstrap_samples();
     make_handshake_sample();
+    make_force_samples();
   }
 
   // One vnode per placement of every configuration that the victim has used. A forged configuration
@@ -205,6 +206,19 @@ class Cluster {
     samples["handshake"].push_back(std::move(message));
   }
 
+  // The nonce is wrong, because these messages would otherwise end the victim's membership.
+  void make_force_samples() {
+    pb::PeerMessage message = samples.at("heartbeat").front();
+    pb::ClusterMessage& body = *message.mutable_cluster_message();
+    body.mutable_force_request()->set_reply_address("n2:7001");
+    to_pb(configuration(), body.mutable_force_request()->mutable_configuration());
+    samples["force_request"].push_back(message);
+    to_pb(configuration(), body.mutable_force_report()->mutable_configuration());
+    samples["force_report"].push_back(message);
+    body.mutable_force_notice()->set_former_cluster(message.cluster());
+    samples["force_notice"].push_back(message);
+  }
+
   // This cluster was not bootstrapped from a member list, so build those messages by hand, as sent
   // by a non-member.
   void make_bootstrap_samples() {
@@ -272,7 +286,7 @@ std::string own_key(const Cluster& cluster, int count) {
     std::string key = "genuine " + std::to_string(count) + " " + std::to_string(i);
     const uint16_t partition =
         cluster::partition_of(cluster::ring_hash(kDefaultLww, key), configuration.ring_size);
-    const auto owners = configuration.owners({3, partition});
+    const auto owners = configuration.owners({3, partition}, 0);
     if (i == 100 || std::find(owners.begin(), owners.end(), own) != owners.end()) return key;
   }
 }

@@ -64,7 +64,8 @@ struct Cluster {
     const uint16_t partition =
         cluster::partition_of(cluster::ring_hash(bucket_id, key), configuration->ring_size);
     nodes.clear();
-    for (const NodeNumber owner : configuration->owners({3, partition})) nodes.push_back(owner - 1);
+    for (const NodeNumber owner : configuration->owners({3, partition}, 0))
+      nodes.push_back(owner - 1);
     for (size_t node = 0; node < harness.nodes(); ++node) {
       if (std::count(nodes.begin(), nodes.end(), node) == 0) nodes.push_back(node);
     }

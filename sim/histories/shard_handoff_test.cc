@@ -183,7 +183,7 @@ TEST_CASE("handoff: an old owner finishes as soon as the new owner reports that 
   const auto left = [&] {
     uint64_t count = 0;
     for (const Partition& p : harness.shard(0).configuration()->partitions)
-      count += p.draining_owners.size() + (p.move_epoch != 0);
+      count += p.draining_owners.size() + (p.sites[0].move_epoch != 0);
     handoff_started = handoff_started || count > 0;
     return count;
   };
@@ -235,7 +235,7 @@ TEST_CASE("handoff: a W=1 write completes without delay while partitions move") 
   const auto moving = [&] {
     const auto& partitions = harness.shard(0).configuration()->partitions;
     return std::count_if(partitions.begin(), partitions.end(),
-                         [](const Partition& p) { return p.move_epoch != 0; });
+                         [](const Partition& p) { return p.sites[0].move_epoch != 0; });
   };
   for (int waited_ms = 0; waited_ms < 5'000 && moving() == 0; waited_ms += 100)
     harness.run_for(100);
@@ -269,8 +269,9 @@ TEST_CASE("corruption: a member hands off its intact data, rejoins and is rebuil
   for (uint16_t shard = 0; shard < ClusterHarness::kShards; ++shard)
     CHECK(harness.shard(0, shard).stats(0).corrupt_vnodes == 0);
   const auto& partitions = harness.shard(1).configuration()->partitions;
-  CHECK(std::all_of(partitions.begin(), partitions.end(),
-                    [](const Partition& p) { return p.owners.size() == 3 && p.move_epoch == 0; }));
+  CHECK(std::all_of(partitions.begin(), partitions.end(), [](const Partition& p) {
+    return p.sites[0].owners.size() == 3 && p.sites[0].move_epoch == 0;
+  }));
 }
 
 // With R=1, a successor must have everything that any owner had, including writes that were neither

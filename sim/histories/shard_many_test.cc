@@ -31,7 +31,7 @@ bool is_stable(ClusterHarness& harness) {
   }
   return first.members.size() == harness.nodes() &&
          std::all_of(first.partitions.begin(), first.partitions.end(), [](const Partition& p) {
-           return p.move_epoch == 0 && p.draining_owners.empty();
+           return p.sites[0].move_epoch == 0 && p.draining_owners.empty();
          });
 }
 

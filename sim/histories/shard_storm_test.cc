@@ -111,7 +111,7 @@ TEST_CASE("storm: a shard receives eight snapshots at a time") {
   const Configuration& configuration = *storm.harness.shard(0).configuration();
   CHECK(std::all_of(
       configuration.partitions.begin(), configuration.partitions.end(),
-      [](const Partition& p) { return p.move_epoch == 0 && p.draining_owners.empty(); }));
+      [](const Partition& p) { return p.sites[0].move_epoch == 0 && p.draining_owners.empty(); }));
 }
 
 }  // namespace shard_storm_test

@@ -6,6 +6,7 @@
 #include "core/base/big_endian.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/config/ring.h"
+#include "core/cluster/consensus/config_operations.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
 #include "core/types/redis/data/key_view.h"
@@ -60,6 +61,17 @@ void DiskOracle::reset_node(uint32_t node) {
   vnodes_.erase(vnodes_.lower_bound({node, {}}), vnodes_.lower_bound({node + 1, {}}));
 }
 
+void DiskOracle::on_configuration(uint32_t node, const Configuration& configuration) {
+  for (auto at = vnodes_.lower_bound({node, {}}); at != vnodes_.end() && at->first.first == node;
+       ++at) {
+    VnodeSummary& vnode = at->second;
+    if (configuration.epoch == 0) continue;
+    const bool is_sole_owner =
+        !cluster::has_other_replicas(configuration, at->first.second, vnode.member);
+    vnode.has_preallocated |= std::exchange(vnode.is_sole_owner, is_sole_owner) && !is_sole_owner;
+  }
+}
+
 void DiskOracle::check_states(uint32_t node, const SimDiskImage& disk) {
   std::map<PlacementId, vnode::StoredVnode> found;
   for (const SimRecordStore::RecordPtr& record : disk.records().family(kMetaFamily)) {
@@ -104,7 +116,13 @@ void DiskOracle::check_clock(uint32_t node, PlacementId id, vnode::StoredVnode s
   const bool recreated = now.is_dropped || before.is_dropped || now.member != before.member ||
                          (now.generation != before.generation && !now.is_synced);
   findings_->record_check(Property::kVnodeClockMonotonic, !recreated && !before.clock.empty());
-  if (!recreated && !now.clock.covers(before.clock))
+  crdt::VnodeClock tolerated = now.clock;
+  now.is_sole_owner = before.is_sole_owner;
+  now.has_preallocated = before.has_preallocated && now.clock.covers(before.clock);
+  for (const crdt::VnodeClock::Replica& replica : before.clock.replicas()) {
+    if (before.has_preallocated && replica.id.node == now.member) tolerated.join(replica);
+  }
+  if (!recreated && !tolerated.covers(before.clock))
     findings_->record_violation(Property::kVnodeClockMonotonic,
                                 "the vnode clock of " + label_of(node, id) + " shrank");
   before = std::move(now);

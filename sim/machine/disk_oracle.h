@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "core/base/ids.h"
+#include "core/cluster/config/configuration.h"
 #include "core/crdt/dot.h"
 #include "core/crdt/vnode_clock.h"
 #include "core/vnode/state/stored_vnode.h"
@@ -35,6 +36,9 @@ class DiskOracle {
   // Discards the state kept for a node whose disk was wiped or restored from an older copy.
   void reset_node(uint32_t node);
 
+  // Records that the node uses this configuration.
+  void on_configuration(uint32_t node, const Configuration& configuration);
+
   // Checks that an acknowledged put to a default bucket is on at least `min_replicas` of `disks`.
   void check_durable(std::span<const SimDiskImage* const> disks, uint32_t min_replicas,
                      BucketId bucket, const std::string& key, const std::string& value,
@@ -49,6 +53,9 @@ class DiskOracle {
     bool is_synced = false;       // the vnode has enough data to serve reads alone
     bool is_dropped = false;      // the vnode was erased after handing off its data
     bool is_clock_stale = false;  // the stored clock is corrupt; `clock` is the last valid clock
+    bool is_sole_owner = false;
+    // It was the sole owner, so it may still give up the dots that it had preallocated.
+    bool has_preallocated = false;
   };
 
   void check_states(uint32_t node, const SimDiskImage& disk);

@@ -9,7 +9,12 @@
 //   or several connections between one pair).
 // - A message in flight survives a crash of its sender, but not of its receiver.
 //
-// Not modeled: corruption in transit (TCP and TLS reject it) and bandwidth.
+// A link between two sites also has a round-trip time and packet loss, which TCP turns into delay.
+// It shares its bandwidth with the other links between those sites, and handles congestion as the
+// real transport does (core/wire/traffic_class.h).
+//
+// Not modeled: corruption in transit (TCP and TLS reject it), compression, TCP's congestion window,
+// and the bandwidth within a site.
 #pragma once
 
 #include <array>
@@ -17,6 +22,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "core/base/fields.h"
+#include "core/wire/traffic_class.h"
 #include "sim/machine/trace.h"
 #include "sim/random/bound_ref.h"
 #include "sim/random/chooser.h"
@@ -70,11 +77,21 @@ struct LinkFaultRates {
   uint32_t max_delay_us = 0;  // in addition to the normal delay
 };
 
+// The wide-area network between two sites, in each direction.
+struct WanLink {
+  uint64_t round_trip_ms = 80;
+  uint64_t kbit_per_s = 100'000;
+  uint32_t loss_per_million = 0;  // of packets
+  VORDB_FIELDS(WanLink, round_trip_ms, kbit_per_s, loss_per_million)
+};
+
 class LinkMatrix {
  public:
   // Several faults may cut a link at once, each identified by a `cause` below this limit.
   static constexpr uint32_t kMaxCutCauses = 32;
   static constexpr uint32_t kMaxQueue = 512;  // messages in flight per link
+
+  static constexpr uint32_t kMaxWanQueue = 65'536;
 
   // `now_us` is the simulation's virtual time.
   LinkMatrix(uint32_t machine_count, Chooser& chooser, const uint64_t& now_us);
@@ -86,6 +103,9 @@ class LinkMatrix {
   }
 
   uint32_t machine_count() const { return machines_; }
+  // Puts machine m into site m % `sites`. `links` is a square matrix, indexed by source and target.
+  void set_sites(uint32_t sites, const std::vector<WanLink>& links);
+  uint32_t site_of(uint32_t machine) const { return machine % sites_; }
 
   // The arrival times of the copies of one message: none if it is dropped, two if it is duplicated.
   struct SendResult {
@@ -94,7 +114,8 @@ class LinkMatrix {
     uint32_t connection = 0;
     std::array<uint64_t, 2> arrival_us{};
   };
-  SendResult send(uint32_t from, uint32_t to, uint64_t bytes);
+  SendResult send(uint32_t from, uint32_t to, uint64_t bytes,
+                  TrafficClass traffic = TrafficClass::kAwaited);
   // Removes one copy of a message from the link at its arrival time. Returns kResetInFlight if the
   // connection has been reset since the message was sent.
   DeliveryResult deliver(uint32_t from, uint32_t to, uint32_t connection);
@@ -106,6 +127,8 @@ class LinkMatrix {
   // Holds all messages of one direction until `until_us`.
   void clog(uint32_t from, uint32_t to, uint64_t until_us);
   LinkFaultRates& fault_rates(uint32_t from, uint32_t to) { return at(from, to).fault_rates; }
+  // Whether messages are queued between some sites, because they exceed the bandwidth.
+  bool is_wan_congested() const;
   // The latest arrival time of all messages sent so far.
   uint64_t last_arrival_us() const { return last_arrival_us_; }
   // Clears all faults. Messages that are already held keep their arrival times.
@@ -121,8 +144,24 @@ class LinkMatrix {
     uint32_t queue_length = 0;
     uint64_t held_until_us = 0;
     uint64_t last_us = 0;  // the arrival time of the last in-order message
+    // Likewise, for the messages that bypass the queue of a link between sites.
+    uint64_t last_membership_us = 0;
+    uint64_t last_urgent_us = 0;
     LinkFaultRates fault_rates;
   };
+  struct WanQueue {
+    WanLink link;
+    uint64_t busy_until_ns = 0;  // when all queued bytes have been transmitted
+    Congestion congestion = Congestion::kNone;
+  };
+
+  // Returns null within a site.
+  WanQueue* wan_queue(uint32_t from, uint32_t to);
+  // Returns the time from now until the last byte arrives.
+  uint64_t transmit_us(WanQueue& wan, uint64_t bytes, bool bypasses_queue,
+                       const ChoiceStream& choices);
+  DeliveryResult admit(Link& link, WanQueue* wan, TrafficClass traffic,
+                       const ChoiceStream& choices);
 
   Link& at(uint32_t from, uint32_t to) { return links_[size_t(from) * machines_ + to]; }
   const Link& at(uint32_t from, uint32_t to) const { return links_[size_t(from) * machines_ + to]; }
@@ -131,6 +170,8 @@ class LinkMatrix {
   BoundRef<Chooser> chooser_;
   BoundRef<const uint64_t> now_us_;
   std::vector<Link> links_;
+  uint32_t sites_ = 1;
+  std::vector<WanQueue> wan_queues_;
   NetworkStats stats_;
   uint64_t last_arrival_us_ = 0;
 };

@@ -113,6 +113,15 @@ constexpr MessageSpec bootstrap_message(Inner body) {
                                   S::kUp, S::kLeaving, S::kDown, S::kRemoved}});
 }
 
+// A message of a forced recovery, whose sender may have another cluster ID.
+constexpr MessageSpec force_message(Inner body) {
+  return any_node_message(
+      body, {{S::kRequestingJoin, S::kBootstrapping, S::kStoring, S::kSwitchingCluster,
+              S::kRejoining, S::kJoining, S::kUp, S::kLeaving, S::kDown, S::kRemoved},
+             {},
+             {}});
+}
+
 constexpr std::array<MessageSpec, kMessageTypeCount> kTable = {
     // ---- between the owners of a placement
     updates(Body::kDelta),
@@ -200,10 +209,11 @@ constexpr std::array<MessageSpec, kMessageTypeCount> kTable = {
                      {}}),
     between_members(Inner::kMoves, {{S::kStoring, S::kRejoining}, {}, {}}),
     // Handshakes locate members, so they are valid whichever member receives them.
-    any_node_message(Inner::kHandshake, {{S::kStoring, S::kSwitchingCluster, S::kRejoining,
-                                          S::kJoining, S::kUp, S::kLeaving, S::kDown, S::kRemoved},
-                                         {},
-                                         {S::kNoCluster, S::kWrongCluster}}),
+    any_node_message(Inner::kHandshake,
+                     {{S::kStoring, S::kSwitchingCluster, S::kRejoining, S::kJoining, S::kUp,
+                       S::kLeaving, S::kDown, S::kRemoved, S::kWrongCluster},
+                      {},
+                      {S::kNoCluster}}),
     any_node_message(Inner::kJoin, {{S::kUp, S::kLeaving, S::kDown},
                                     {S::kRequestingJoin, S::kBootstrapping, S::kStoring,
                                      S::kSwitchingCluster, S::kRejoining, S::kJoining, S::kRemoved},
@@ -230,6 +240,9 @@ constexpr std::array<MessageSpec, kMessageTypeCount> kTable = {
         {{S::kRequestingJoin, S::kBootstrapping, S::kJoining, S::kUp, S::kLeaving, S::kDown},
          {},
          {S::kStoring, S::kSwitchingCluster, S::kRejoining, S::kRemoved}}),
+    force_message(Inner::kForceRequest),
+    force_message(Inner::kForceReport),
+    force_message(Inner::kForceNotice),
 };
 
 }  // namespace

@@ -146,6 +146,8 @@ TEST_CASE("message table: a non-member can send only messages that establish mem
     return names;
   };
   const uint64_t own = harness.shard().configuration()->cluster_hash();
+  // The sender of a handshake may be a member that this node does not know yet, or has removed by
+  // force. The messages of a forced recovery have an effect only with the nonce of a member.
   Names expected = {"join",
                     "join_reply",
                     "bootstrap_hello",
@@ -153,13 +155,15 @@ TEST_CASE("message table: a non-member can send only messages that establish mem
                     "bootstrap_stored",
                     "bootstrap_rejection",
                     "discovery_probe",
-                    "config_update"};
+                    "config_update",
+                    "handshake",
+                    "force_request",
+                    "force_report",
+                    "force_notice"};
   // Another cluster may regard this node as its member (C37).
   Names foreign = expected;
   foreign.insert("heartbeat");
   CHECK(allowed_from_non_member(own + 1) == foreign);
-  // The sender may have been admitted by a configuration that this node does not have yet.
-  expected.insert("handshake");
   CHECK(allowed_from_non_member(own) == expected);
 }
 

@@ -59,6 +59,9 @@ std::optional<CrashPoint> crash_point_of(const pb::PeerMessage& message) {
                  : std::nullopt;
     case pb::ClusterMessage::kMoves:
       return CrashPoint::kMoveReportSent;
+    case pb::ClusterMessage::kForceRequest:
+    case pb::ClusterMessage::kForceReport:
+      return CrashPoint::kForceStepSent;
     default:
       return std::nullopt;
   }

@@ -15,12 +15,14 @@ void SimNetwork::send(NodeNumber to, const pb::PeerMessage& message) {
   host_->on_send(message);
   const auto found = addresses_.find(to);
   if (found != addresses_.end())
-    host_->deliver_remote(found->second, {{to, start_id_}, message.SerializeAsString()});
+    host_->deliver_remote(found->second,
+                          {{to, start_id_}, message.SerializeAsString(), traffic_class(message)});
 }
 
 void SimNetwork::send_to(std::string_view address, const pb::PeerMessage& message) {
   host_->on_send(message);
-  host_->deliver_remote(std::string(address), {{0, start_id_}, message.SerializeAsString()});
+  host_->deliver_remote(std::string(address),
+                        {{0, start_id_}, message.SerializeAsString(), traffic_class(message)});
 }
 
 void SimNetwork::send_local(Envelope&& envelope) {

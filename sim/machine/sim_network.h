@@ -11,6 +11,7 @@
 
 #include "core/api/addressing.h"
 #include "core/env/network.h"
+#include "core/wire/traffic_class.h"
 #include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
@@ -21,6 +22,7 @@ class Chooser;
 struct PeerBytes {
   Addressing addressing;
   std::string bytes;
+  TrafficClass traffic = TrafficClass::kAwaited;
 };
 
 // Delivers the messages that a SimNetwork sends.

@@ -110,6 +110,7 @@ enum class Decision : uint8_t {
   kDuplicate,
   kDeliver,  // always yes, unless an edited recording drops the message
   kReorder,
+  kRetransmit,  // a packet between two sites is lost
 
   // Clients and their connections.
   kRequestDelay,

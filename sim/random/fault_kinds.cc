@@ -12,7 +12,8 @@ const char* to_string(FaultKind kind) {
       "bridge",       "ring",        "clog",           "wipe",
       "restore",      "join",        "leave",          "remove",
       "replace",      "upgrade",     "address_change", "address_change_all",
-      "clone",        "restart"};
+      "clone",        "restart",     "isolate_site",   "lose_site",
+      "leave_site"};
   return kNames[int(kind)];
 }
 
@@ -26,7 +27,7 @@ const char* to_string(CrashPoint point) {
       "commit_queued",      "batch_durable",        "response_sent",       "startup",
       "expired_data_purge", "configuration_change", "gossip_sent",         "snapshot_part_sent",
       "push_request_sent",  "paxos_promise_sent",   "paxos_accepted_sent", "paxos_chosen_sent",
-      "move_report_sent"};
+      "move_report_sent",   "force_step_sent"};
   return kNames[int(point)];
 }
 

@@ -48,23 +48,30 @@ enum class FaultKind : uint8_t {
   kAddressChangeAll,  // all machines change their addresses at once
   kClone,             // a second node is started on a clone of a machine's disk
   kRestart,           // a machine shuts down as on SIGTERM, and starts again
+  // ---- Faults of a whole site
+  kIsolateSite,  // a site is cut off from all others
+  kLoseSite,     // all its machines fail permanently, and it is removed, by force if necessary
+  kLeaveSite,    // it leaves the cluster
 };
-inline constexpr int kFaultKinds = int(FaultKind::kRestart) + 1;
+inline constexpr int kFaultKinds = int(FaultKind::kLeaveSite) + 1;
 const char* to_string(FaultKind kind);
 // The key in a scenario's `faults` object that sets the rate of this kind.
 std::string fault_setting_name(FaultKind kind);
 
 // Network faults, all of which have a duration.
 constexpr bool is_network_fault(FaultKind kind) {
-  return kind >= FaultKind::kLoss && kind <= FaultKind::kClog;
+  return (kind >= FaultKind::kLoss && kind <= FaultKind::kClog) || kind == FaultKind::kIsolateSite;
 }
 // Network faults that set LinkFaultRates instead of cutting or clogging links.
 constexpr bool is_link_degradation(FaultKind kind) {
   return kind >= FaultKind::kLoss && kind <= FaultKind::kReset;
 }
+constexpr bool removes_site(FaultKind kind) {
+  return kind == FaultKind::kLoseSite || kind == FaultKind::kLeaveSite;
+}
 // Faults that replace a disk or change the membership.
 constexpr bool is_membership_fault(FaultKind kind) {
-  return kind >= FaultKind::kWipe && kind <= FaultKind::kReplace;
+  return (kind >= FaultKind::kWipe && kind <= FaultKind::kReplace) || removes_site(kind);
 }
 
 // Operations that an administrator performs on a healthy cluster, and that clients must not notice.
@@ -94,8 +101,9 @@ enum class CrashPoint : uint8_t {
   kPaxosAcceptedSent,
   kPaxosChosenSent,  // a configuration that Paxos has chosen
   kMoveReportSent,   // a progress report on partition moves
+  kForceStepSent,    // a request or a report of a forced recovery
 };
-inline constexpr int kCrashPoints = int(CrashPoint::kMoveReportSent) + 1;
+inline constexpr int kCrashPoints = int(CrashPoint::kForceStepSent) + 1;
 // Crash points that are reached so seldom that their crash probability is raised.
 constexpr bool is_rare(CrashPoint point) {
   switch (point) {

@@ -56,6 +56,7 @@ const std::vector<KnobSpec>& knob_specs() {
       {"catch_up_threshold", &Knobs::catch_up_threshold, {1, 1000}},
       {"max_entry_dots", &Knobs::max_entry_dots, {1, 2}},
       {"max_catch_ups", &Knobs::max_catch_ups, {1, 2}},
+      {"max_distant_transfers", &Knobs::max_distant_transfers, {2, 8}},
       {"fast_page_records", &Knobs::fast_page_records, {1, 5}},
       {"max_fast_scans", &Knobs::max_fast_scans, {1, 100}},
       {"max_push_entries", &Knobs::max_push_entries, {20, 200}},

@@ -117,12 +117,20 @@ absl::StatusOr<Scenario> parse_scenario(
     if (absl::Status status = apply_override(json, pointer, value); !status.ok()) return status;
   }
   if (absl::Status status = check_against_schema(json); !status.ok()) return status;
+  if (absl::Status status = check_site_names(json); !status.ok()) return status;
   Scenario scenario = read_scenario(json);
   if (absl::Status status = check_scenario(scenario); !status.ok()) return status;
   // Only editors use this key.
   json.erase("$schema");
   scenario.text = json.dump();
   return scenario;
+}
+
+bool is_site_required(const Scenario& scenario, uint32_t site) {
+  const std::vector<WorkloadBucket>& buckets = scenario.workload.buckets;
+  return (scenario.redis.clients > 0 && scenario.redis.site == site) ||
+         std::any_of(buckets.begin(), buckets.end(),
+                     [&](const WorkloadBucket& bucket) { return bucket.site == site; });
 }
 
 bool has_only_planned_changes(const Scenario& scenario) {
@@ -155,6 +163,9 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "planned-changes",
                                                  "redis",
                                                  "rolling-upgrade",
+                                                 "sites-2x1",
+                                                 "sites-2x3",
+                                                 "sites-3x3",
                                                  "stale-replicas",
                                                  "three-node-crashes",
                                                  "ttl-and-deletes",

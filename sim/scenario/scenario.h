@@ -14,6 +14,7 @@
 #include "core/base/fields.h"
 #include "sim/checkers/findings.h"
 #include "sim/machine/cpu_cost.h"
+#include "sim/machine/link_matrix.h"
 #include "sim/random/fault_kinds.h"
 #include "sim/scenario/scripted_step.h"
 #include "sim/workload/workload.h"
@@ -43,7 +44,16 @@ struct RedisPlan {
   uint32_t clients = 0;
   uint32_t activity_per_million = 500'000;  // the chance that an idle client acts, every 5 ms
   uint32_t large_key_per_million = 0;
-  VORDB_FIELDS(RedisPlan, clients, activity_per_million, large_key_per_million)
+  uint32_t site = 0;  // serves all commands whose replies depend on their order
+  VORDB_FIELDS(RedisPlan, clients, activity_per_million, large_key_per_million, site)
+};
+
+// The sites of a scenario. Machine m is in site m % names.size().
+struct SitePlan {
+  std::vector<std::string> names;
+  std::vector<WanLink> links;  // a square matrix, indexed by source and target
+  bool are_zones = false;      // the nodes get the name as their `zone`, and form one site
+  VORDB_FIELDS(SitePlan, names, links, are_zones)
 };
 
 struct Scenario {
@@ -64,11 +74,12 @@ struct Scenario {
   struct ClusterPlan {
     uint32_t count = 1;        // nodes that form the cluster before the load begins
     uint32_t spare_count = 0;  // additional nodes that may join during the load
-    uint32_t min_serving = 1;  // membership changes keep at least this many nodes serving
+    uint32_t min_serving = 1;  // membership changes keep at least this many nodes per site
     uint32_t zones = 0;        // number of zones, assigned to nodes round-robin; may be 0
     Bootstrap bootstrap = Bootstrap::kJoin;
     VORDB_FIELDS(ClusterPlan, count, spare_count, min_serving, zones, bootstrap)
   } nodes;
+  SitePlan sites;
   Durability durability = Durability::kFsync;
   WorkloadPlan workload;
   OpenLoopPlan open_loop;
@@ -90,9 +101,12 @@ struct Scenario {
                  full_run_ms)
   } minimum;
   VORDB_FIELDS(Scenario, text, name, seed, duration_ms, permanent_faults_ms, settle_ms, converge_ms,
-               node, nodes, durability, workload, open_loop, redis, cost, faults, timeline,
+               node, nodes, sites, durability, workload, open_loop, redis, cost, faults, timeline,
                enable_canary, minimum)
 };
+
+// Whether a bucket or the Redis clients depend on the site, so that it is never removed.
+bool is_site_required(const Scenario& scenario, uint32_t site);
 
 // Whether nothing fails in the scenario: its nodes at most restart, upgrade, join and leave.
 bool has_only_planned_changes(const Scenario& scenario);

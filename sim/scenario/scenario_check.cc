@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,30 @@ absl::Status check_nodes(const Scenario::ClusterPlan& nodes) {
     return setting_error("/nodes/count",
                          absl::StrCat("must be at most ", cluster::kMaxInitialMembers,
                                       " when all nodes bootstrap together"));
+  return absl::OkStatus();
+}
+
+absl::Status check_sites(const Scenario& scenario) {
+  const std::vector<std::string>& names = scenario.sites.names;
+  const uint32_t sites = scenario.workload.sites;
+  if (std::set(names.begin(), names.end()).size() != names.size())
+    return setting_error("/sites/names", "has a duplicate: give each site its own name");
+  if (names.size() > scenario.nodes.count)
+    return setting_error("/sites/names", "has more sites than /nodes/count has nodes");
+  if (scenario.sites.are_zones && scenario.nodes.zones > 0)
+    return setting_error("/nodes/zones", "must be 0 if the sites are zones");
+  if (scenario.nodes.min_serving > scenario.nodes.count / sites)
+    return setting_error("/nodes/min_serving",
+                         absl::StrCat("counts the nodes of one site, and must be at most ",
+                                      scenario.nodes.count / sites));
+  if (sites > 1 && scenario.permanent_faults_ms > 0)
+    return setting_error("/permanent_faults_ms", "must be 0 with sites: use lose_site_every_ms");
+  for (const WorkloadBucket& bucket : scenario.workload.buckets) {
+    if (bucket.recreate_during_run && scenario.faults.every_ms[size_t(FaultKind::kLoseSite)] > 0)
+      return setting_error("/faults/lose_site_every_ms",
+                           "must be 0 if a bucket has recreate_during_run, because a forced "
+                           "recovery may undo changes of buckets");
+  }
   return absl::OkStatus();
 }
 
@@ -79,7 +104,7 @@ absl::Status check_bucket(const Scenario& scenario, size_t index) {
     return setting_error(
         plan.is_default ? "/node/default_read_quorum"
                         : absl::StrCat("/buckets/", index, "/read_quorum"),
-        absl::StrCat("must be at most the minimum number of serving nodes, which is ",
+        absl::StrCat("must be at most the minimum number of serving nodes per site, which is ",
                      scenario.nodes.min_serving));
   return absl::OkStatus();
 }
@@ -93,8 +118,12 @@ absl::Status check_faults(const Scenario& scenario) {
     const std::string pointer = absl::StrCat("/faults/", fault_setting_name(kind));
     if (machines == 1 && kind >= FaultKind::kCrashAll)
       return setting_error(pointer, "needs several nodes");
+    if (kind >= FaultKind::kIsolateSite && scenario.sites.names.size() < 2)
+      return setting_error(pointer, "needs several sites: set /sites/names");
+    if (removes_site(kind) && scenario.sites.are_zones)
+      return setting_error(pointer, "must be 0 if the sites are zones");
     const bool joins = kind == FaultKind::kJoin || kind == FaultKind::kReplace;
-    if (joins && scenario.nodes.spare_count == 0)
+    if (joins && scenario.nodes.spare_count == 0 && !scenario.workload.can_lose_sites)
       return setting_error(pointer, "needs spare nodes");
     if (kind == FaultKind::kPowerLoss && scenario.durability == Scenario::Durability::kBuffered)
       return setting_error(
@@ -162,6 +191,7 @@ absl::Status check_size(const Scenario& scenario) {
 
 absl::Status check_scenario(const Scenario& scenario) {
   if (absl::Status status = check_nodes(scenario.nodes); !status.ok()) return status;
+  if (absl::Status status = check_sites(scenario); !status.ok()) return status;
   if (absl::Status status = check_node(scenario.node); !status.ok()) return status;
   for (size_t i = 0; i < scenario.workload.buckets.size(); ++i) {
     if (absl::Status status = check_bucket(scenario, i); !status.ok()) return status;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <limits>
+#include <map>
 #include <nlohmann/json.hpp>
 
 #include "core/base/assert.h"
@@ -149,6 +150,51 @@ void read_nodes(const Json& json, Scenario::ClusterPlan& nodes) {
   if (bootstrap == "seeds") nodes.bootstrap = Scenario::Bootstrap::kSeeds;
 }
 
+void read_wan_link(const Json& json, WanLink& link) {
+  read_number(json, "round_trip_ms", link.round_trip_ms);
+  read_number(json, "kbit_per_s", link.kbit_per_s);
+  read_number(json, "loss_per_million", link.loss_per_million);
+}
+
+// Returns the number of sites for an unknown name, which check_site_names() reports.
+uint32_t site_index(const SitePlan& sites, const Json& name) {
+  return uint32_t(std::find(sites.names.begin(), sites.names.end(), name.get<std::string>()) -
+                  sites.names.begin());
+}
+
+// Also adapts the defaults of other settings to the sites.
+void read_sites(const Json& root, Scenario& scenario) {
+  const Json& json = child_of(root, "sites");
+  SitePlan& sites = scenario.sites;
+  read_value(json, "names", sites.names);
+  read_value(json, "as_zones", sites.are_zones);
+  const size_t count = sites.names.size();
+  if (count == 0) return;
+  WanLink defaults;
+  read_wan_link(json, defaults);
+  sites.links.assign(count * count, defaults);
+  for (const Json& link : child_of(json, "links")) {
+    const uint32_t from = site_index(sites, link["from"]);
+    const uint32_t to = site_index(sites, link["to"]);
+    if (std::max(from, to) == count) continue;
+    read_wan_link(link, sites.links[from * count + to]);
+    read_wan_link(link, sites.links[to * count + from]);
+  }
+  if (sites.are_zones) return;
+  WorkloadPlan& workload = scenario.workload;
+  workload.sites = uint32_t(count);
+  workload.can_lose_sites = scenario.faults.every_ms[size_t(FaultKind::kLoseSite)] > 0 ||
+                            scenario.faults.every_ms[size_t(FaultKind::kLeaveSite)] > 0;
+  if (!child_of(root, "nodes").contains("min_serving"))
+    scenario.nodes.min_serving /= workload.sites;
+  for (size_t i = 0; i < workload.buckets.size(); ++i) {
+    const Json& bucket = root["buckets"][i];
+    if (bucket.contains("site")) workload.buckets[i].site = site_index(sites, bucket["site"]);
+  }
+  if (const Json& redis = child_of(root, "redis"); redis.contains("site"))
+    scenario.redis.site = site_index(sites, redis["site"]);
+}
+
 void read_faults(const Json& json, FaultPlan& faults) {
   read_value(json, "swarm", faults.swarm);
   read_number(json, "targeted_crash_per_million", faults.targeted_crash_per_million);
@@ -220,6 +266,17 @@ void read_minimum(const Json& json, Scenario::CoverageThresholds& minimum) {
 
 }  // namespace
 
+absl::Status check_site_names(const Json& json) {
+  const Json& names = child_of(child_of(json, "sites"), "names");
+  for (const auto& [pointer, name] : Json(json.flatten()).get<std::map<std::string, Json>>()) {
+    const bool is_link_end = pointer.starts_with("/sites/links/") && name.is_string();
+    if (!is_link_end && !pointer.ends_with("/site")) continue;
+    if (std::find(names.begin(), names.end(), name) == names.end())
+      return absl::InvalidArgumentError(pointer + ": " + name.dump() + " is not in /sites/names");
+  }
+  return absl::OkStatus();
+}
+
 Scenario read_scenario(const Json& json) {
   Scenario scenario;
   scenario.name = string_member(json, "name");
@@ -244,6 +301,7 @@ Scenario read_scenario(const Json& json) {
               scenario.redis.large_key_per_million);
   read_cost(child_of(json, "cost"), scenario.cost);
   read_faults(child_of(json, "faults"), scenario.faults);
+  read_sites(json, scenario);
   read_timeline(json, scenario);
   read_minimum(child_of(json, "minimum"), scenario.minimum);
   return scenario;

@@ -66,20 +66,25 @@ absl::StatusOr<Scenario> parsed(const Json& json,
 }
 
 const Json kMinimal = {{"name", "x"}, {"buckets", {{{"name", "b"}}}}};
+const Json kSites = {{"names", {"a", "changed"}}};
 
 }  // namespace
 
 TEST_CASE("schema: each default equals the value used when the setting is omitted") {
-  const auto minimal = parsed(kMinimal, {});
+  Json base = kMinimal;
+  base["sites"] = kSites;
+  base["nodes"]["count"] = 2;
+  const auto minimal = parsed(base, {});
   REQUIRE(minimal.ok());
-  Json whole = kMinimal;
+  Json whole = base;
   size_t defaults = 0;
   for (const Setting& setting : settings()) {
     const auto found = setting.schema->find("default");
-    if (found == setting.schema->end()) continue;
+    if (setting.pointer == "/nodes/count") CHECK(*found == parsed(kMinimal, {})->nodes.count);
+    if (found == setting.schema->end() || setting.pointer == "/nodes/count") continue;
     ++defaults;
     whole[Json::json_pointer(setting.pointer)] = *found;
-    const auto one = parsed(kMinimal, {{setting.pointer, found->dump()}});
+    const auto one = parsed(base, {{setting.pointer, found->dump()}});
     REQUIRE_MESSAGE(one.ok(), one.status().ToString());  // the default is within its range
     CHECK_MESSAGE(same_fields(*one, *minimal),
                   setting.pointer << " does not default to " << found->dump());
@@ -91,19 +96,27 @@ TEST_CASE("schema: each default equals the value used when the setting is omitte
 }
 
 TEST_CASE("schema: each setting is read into its own field, up to its maximum") {
-  const Json base = {
+  const Json without_sites = {
       {"name", "x"},
       {"nodes", {{"count", 4}, {"spare", 1}}},
       {"open_loop", {{"triggers", {"pause"}}}},
       {"buckets", {{{"name", "b"}}, {{"name", "c"}}, {{"name", "d"}, {"open_loop", true}}}}};
-  const auto before = parsed(base, {});
-  REQUIRE(before.ok());
   std::vector<std::pair<std::string, Scenario>> changed;
   for (const Setting& setting : settings()) {
+    Json base = without_sites;
+    if (setting.pointer.find("site") != std::string::npos) base["sites"] = kSites;
+    const auto before = parsed(base, {});
+    REQUIRE(before.ok());
     if (setting.pointer == "/$schema" || setting.pointer == "/description") continue;
     if (setting.pointer == "/timeline") continue;  // see sim/world/scripted_step_runner_test.cc
-    std::vector<std::string> values = {"true", "false",           "changed",
-                                       "2",    "[\"converged\"]", "[\"spike\"]"};
+    std::vector<std::string> values = {"true",
+                                       "false",
+                                       "changed",
+                                       "2",
+                                       "[\"converged\"]",
+                                       "[\"spike\"]",
+                                       R"(["a", "b"])",
+                                       R"([{"from": "a", "to": "changed", "round_trip_ms": 3}])"};
     for (const char* bound : {"maximum", "minimum"}) {
       if (setting.schema->contains(bound)) values.push_back((*setting.schema)[bound].dump());
     }

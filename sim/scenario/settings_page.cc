@@ -36,7 +36,8 @@ std::string format_allowed_values(const OrderedJson& setting) {
     return absl::StrCat("an integer from ", setting.at("minimum").dump(), " to ",
                         setting.at("maximum").dump());
   if (type == "boolean") return "true or false";
-  if (type == "array" && !setting.at("items").contains("enum")) return "an array of strings";
+  if (type == "array" && !setting.at("items").contains("enum"))
+    return absl::StrCat("an array of ", setting["items"].at("type").get<std::string>(), "s");
   if (type == "array") return absl::StrCat("an array of ", join_names(setting["items"]["enum"]));
   if (setting.contains("maxLength"))
     return absl::StrCat("a string of ", setting.at("minLength").dump(), " to ",
@@ -56,7 +57,7 @@ std::string format_default(const OrderedJson& setting, const std::string& name,
 
 bool has_table(const OrderedJson& setting) {
   return setting.contains("properties") ||
-         (setting.contains("items") && setting["items"].contains("properties"));
+         (setting.contains("minItems") && setting["items"].contains("properties"));
 }
 
 void add_table(const OrderedJson& object, std::string& page) {

@@ -97,7 +97,7 @@ void SimClient::send() {
   is_disconnected_ = false;
   if (host_->is_tracing())
     trace_call(*current_call_, current_resend_.has_value() ? "sent again" : "sent");
-  if (!current_call_->is_pinned) current_call_->node = node_;
+  if (!current_call_->is_pinned) current_call_->node = node_for(*current_call_);
   if (!host_->send_request(index_, current_call_->node, current_call_->user,
                            encode_call(keyspace_, *current_call_, request_id_))) {
     // Connection refused: the attempt does not count.
@@ -444,6 +444,8 @@ void SimClient::send_pipelined() {
   pipelined.call = workload_->next_after(*current_call_, pipeline_choices_);
   Call& call = pipelined.call;
   add_request_options(call, pipeline_choices_);
+  choose_site(call, current_call_->node);
+  if (call.site && *call.site != current_call_->node % plan_.sites) return;
   call.id = host_->next_call_id();
   call.client = index_;
   call.node = current_call_->node;
@@ -527,7 +529,20 @@ void SimClient::choose_node(Call& call) {
              choices_.chance(Decision::kSwitchNode, plan_.switch_node_per_million)) {
     switch_node();
   }
-  call.node = node_;
+  choose_site(call, node_);
+  call.node = node_for(call);
+}
+
+// An idempotency key is valid only in the site of the first attempt (S6).
+void SimClient::choose_site(Call& call, uint32_t node) const {
+  call.site = keyspace_.bucket(call.bucket).site;
+  if (!call.site && !call.request_token.empty()) call.site = node % plan_.sites;
+}
+
+uint32_t SimClient::node_for(const Call& call) const {
+  if (!call.site) return node_;
+  const uint32_t node = node_ - node_ % plan_.sites + *call.site;
+  return node < host_->node_count() ? node : *call.site;
 }
 
 void SimClient::switch_node() {
@@ -544,8 +559,10 @@ void SimClient::add_request_options(Call& call, const ChoiceStream& choices) {
   const bool on_key = row_of(call.operation).is_key_op;
   const bool recreate_during_run = keyspace_.bucket(call.bucket).recreate_during_run;
   // Idempotency keys are dropped with their bucket, so a retry would execute again in a recreated
-  // one.
-  if (call.is_mutation() && on_key && !recreate_during_run && call.w == 0 &&
+  // one. They are also lost with their site.
+  const bool can_retry =
+      !recreate_during_run && (!plan_.can_lose_sites || keyspace_.bucket(call.bucket).site);
+  if (call.is_mutation() && on_key && can_retry && call.w == 0 &&
       choices.chance(Decision::kHasIdempotencyKey, plan_.idempotency_key_per_million))
     call.request_token = "t" + std::to_string(choices.bits(Decision::kIdempotencyKey)) + "-" +
                          std::to_string(index_);

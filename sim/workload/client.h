@@ -178,6 +178,8 @@ class SimClient {
   void report_unknown_outcome(Call call);
   void send();
   void choose_node(Call& call);
+  void choose_site(Call& call, uint32_t node) const;
+  uint32_t node_for(const Call& call) const;
   void switch_node();
   bool is_sticky() const;
   void finish(const ClientReply& reply);

@@ -38,11 +38,14 @@ struct WorkloadPlan {
   uint64_t timeout_ms = 1'000;
   uint32_t users = 0;  // user names that are created, changed and deleted (user_workload.h)
   uint32_t malicious_clients = 0;  // see malicious_client.h
+  uint32_t sites = 1;              // node n is in site n % sites
+  bool can_lose_sites = false;
   VORDB_FIELDS(WorkloadPlan, buckets, weights, clients, max_think_us, hot_key_per_million, hot_keys,
                idempotency_key_per_million, causal_context_per_million, quorum_per_million,
                all_replicas_per_million, expires_at_per_million, disconnect_per_million,
                pipeline_per_million, resend_per_million, response_deadline_ms, sticky_per_million,
-               switch_node_per_million, timeout_per_million, timeout_ms, users, malicious_clients)
+               switch_node_per_million, timeout_per_million, timeout_ms, users, malicious_clients,
+               sites, can_lose_sites)
 };
 
 class Workload {

@@ -85,13 +85,15 @@ void ContendedKeys::remove_unused_keys() {
 }
 
 // The snapshot is read through the home itself, so that no earlier home can serve it.
-std::optional<ContendedKeys::Resumption> ContendedKeys::begin_snapshot(FaultHost& host) {
+std::optional<ContendedKeys::Resumption> ContendedKeys::begin_snapshot(
+    FaultHost& host, const std::vector<uint32_t>& machines) {
   for (auto& [id, key] : keys_) {
     if (!key.last_fallback || key.running_operations != 0) continue;
-    for (const uint32_t machine : host.machines_in_service()) {
+    for (const uint32_t machine : machines) {
       const SimNode& node = host.machine(machine);
       const auto has_fetched = [&, &key = key](const Shard& shard) {
-        const Home home = shard.configuration()->home(key.placement);
+        const Home home = shard.configuration()->home(key.placement,
+                                                      shard.configuration()->site_of(shard.node()));
         return home.node == shard.node() && shard.service() == ServiceLevel::kNormal &&
                (home.epoch > key.last_fallback->epoch ||
                 node.booted_at_us() > key.last_fallback->time_us);

@@ -40,7 +40,7 @@ class ContendedKeys {
     KeyId key = 0;
     uint32_t machine = 0;
   };
-  std::optional<Resumption> begin_snapshot(FaultHost& host);
+  std::optional<Resumption> begin_snapshot(FaultHost& host, const std::vector<uint32_t>& machines);
   void end_snapshot(KeyId id, const std::optional<RedisValue>& reply);
 
   void record_fallback(uint64_t key_hash, FaultHost& host, uint64_t now_us, Findings& findings);

@@ -122,7 +122,7 @@ std::string why_not_settled(const std::vector<const SimNode*>& nodes) {
   if (!features_to_enable(*first).empty()) return "a feature is not enabled yet";
   for (size_t p = 0; p < first->partitions.size(); ++p) {
     const Partition& partition = first->partitions[p];
-    if (partition.move_epoch != 0) return "partition " + std::to_string(p) + " is moving";
+    if (partition.is_moving()) return "partition " + std::to_string(p) + " is moving";
     if (!partition.draining_owners.empty())
       return "partition " + std::to_string(p) + " is draining from node " +
              std::to_string(partition.draining_owners[0]);
@@ -150,7 +150,11 @@ std::string why_not_converged(const std::vector<const SimNode*>& nodes,
     for (size_t p = 0; p < configuration.partitions.size(); ++p) {
       const PlacementId id{n, uint16_t(p)};
       std::map<const SimNode*, bool> owns;
-      for (const NodeNumber owner : configuration.owners(id)) {
+      std::vector<NodeNumber> owners;
+      for (SiteId site = 0; site < configuration.sites.size(); ++site) {
+        for (const NodeNumber owner : configuration.owners(id, site)) owners.push_back(owner);
+      }
+      for (const NodeNumber owner : owners) {
         const Member* member = configuration.member(owner);
         if (member == nullptr || !by_name.contains(member->node_id))
           return label_of(id) + " is owned by node " + std::to_string(owner) +

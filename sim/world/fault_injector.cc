@@ -321,9 +321,9 @@ void FaultInjector::on_crash_point(uint32_t machine, CrashPoint point) {
   const ChoiceStream choices =
       chooser_->stream(StreamKind::kCrashPoint, machine * kCrashPoints + uint32_t(point));
   // Rare crash points get a higher rate, so that they are hit about as often as common ones.
-  const bool rare = is_rare(point);
-  const uint32_t per_million =
-      rare ? plan_.targeted_crash_per_million * 50 : plan_.targeted_crash_per_million;
+  // A forced recovery has only a few steps, and occurs about once in a run.
+  const uint32_t factor = point == CrashPoint::kForceStepSent ? 1000 : is_rare(point) ? 50 : 1;
+  const uint32_t per_million = plan_.targeted_crash_per_million * factor;
   rates_.record_trial(FaultKind::kTargetedCrash, std::min(per_million, 1'000'000u));
   if (!choices.chance(Decision::kInjectTargetedCrash, per_million)) return;
   ++stats_.crash_point_hits[size_t(point)];

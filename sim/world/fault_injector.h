@@ -10,6 +10,7 @@
 // return wrong data.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <vector>
@@ -120,6 +121,7 @@ class FaultInjector {
     return active_network_faults_ > 0 || network_fault_end_us_ >= time_us ||
            stalled_until_us_ >= time_us;
   }
+  uint64_t last_fault_end_us() const { return std::max(network_fault_end_us_, stalled_until_us_); }
   bool is_running() const { return is_running_; }
   // The number of calls to stop(). Fault events scheduled in an earlier period are ignored.
   uint64_t period() const { return period_; }

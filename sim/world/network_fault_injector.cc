@@ -64,6 +64,14 @@ void NetworkFaultInjector::cut_between_groups(const Cut& cut, const std::vector<
   }
 }
 
+std::vector<uint32_t> NetworkFaultInjector::isolate_site(const Cut& cut, uint32_t site) {
+  std::vector<uint32_t> inside, outside;
+  for (uint32_t machine = 0; machine < links_->machine_count(); ++machine)
+    (links_->site_of(machine) == site ? inside : outside).push_back(machine);
+  cut_between_groups(cut, inside, outside);
+  return inside;
+}
+
 std::string NetworkFaultInjector::degrade_links(FaultKind kind,
                                                 const std::vector<uint32_t>& machines) {
   const uint32_t highest = kind == FaultKind::kDelay   ? kMaxSlowLinkUs
@@ -89,7 +97,7 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
   const ChoiceStream choices = choice_stream(kind);
   shuffle(machines, choices);
   Cut cut{cause_of(kind), 0};
-  const bool cuts = kind >= FaultKind::kSplit && kind <= FaultKind::kRing;
+  const bool cuts = !is_link_degradation(kind) && kind != FaultKind::kClog;
   if (cuts && choices.chance(Decision::kHoldMessages, kHeldPerMillion))
     cut.held_until_us = until_us;
   const std::string held = cut.held_until_us != 0 ? " (messages are held)" : "";
@@ -118,6 +126,9 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
         cut_both_directions(cut, machines[0], other);
       return "n" + std::to_string(machines[0]) + held;
     }
+    case FaultKind::kIsolateSite:
+      return "separates" + names(isolate_site(cut, links_->site_of(machines[0]))) +
+             " from the other sites" + held;
     case FaultKind::kOneWay: {
       const size_t receivers = draw_position(1);
       for (size_t i = 1; i <= receivers; ++i)

@@ -37,6 +37,8 @@ class NetworkFaultInjector {
   void cut_all_but_neighbors(const Cut& cut, const std::vector<uint32_t>& ring);
   void cut_between_groups(const Cut& cut, const std::vector<uint32_t>& first,
                           const std::vector<uint32_t>& second);
+  // Returns the machines of the site.
+  std::vector<uint32_t> isolate_site(const Cut& cut, uint32_t site);
   ChoiceStream choice_stream(FaultKind kind) {
     return chooser_->stream(StreamKind::kInjection, uint32_t(kind));
   }

@@ -204,7 +204,7 @@ bool PermanentFaultInjector::must_succeed(const Call& call, const Configuration&
   const BucketConfig& config = bucket->config;
   if (call.operation == Operation::kListKeys) {
     for (uint32_t partition = 0; partition < configuration.ring_size; ++partition) {
-      if (!has_healthy_quorum(configuration.owners({config.replication_n, uint16_t(partition)}),
+      if (!has_healthy_quorum(configuration.owners({config.replication_n, uint16_t(partition)}, 0),
                               call.all_replicas ? config.read_quorum : 1, sent_at_us))
         return false;
     }
@@ -214,8 +214,8 @@ bool PermanentFaultInjector::must_succeed(const Call& call, const Configuration&
   const uint64_t hash = cluster::ring_hash(bucket->id, WorkloadKeyspace::key_name(call.key));
   const PlacementId placement{config.replication_n,
                               cluster::partition_of(hash, configuration.ring_size)};
-  const std::span<const NodeNumber> owners = configuration.owners(placement);
-  const NodeNumber idempotency_owner = configuration.idempotency_owner(placement);
+  const std::span<const NodeNumber> owners = configuration.owners(placement, 0);
+  const NodeNumber idempotency_owner = configuration.idempotency_owner(placement, 0);
   if (!call.request_token.empty() && !has_healthy_quorum({&idempotency_owner, 1}, 1, sent_at_us))
     return false;
   // A context may cover a write that only a faulty replica has.

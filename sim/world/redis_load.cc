@@ -186,6 +186,12 @@ BucketConfig RedisLoad::config_of(size_t database) const {
           std::min(level.read_quorum, limit)};
 }
 
+std::vector<uint32_t> RedisLoad::ordering_machines(const FaultHost& host) const {
+  std::vector<uint32_t> machines = host.machines_in_service();
+  std::erase_if(machines, [&](uint32_t machine) { return !is_ordering(machine); });
+  return machines;
+}
+
 bool RedisLoad::is_idle() const {
   return unaudited_tallies_.empty() &&
          std::none_of(clients_.begin(), clients_.end(),
@@ -227,7 +233,9 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, uint64_t now_us, bool is
 void RedisLoad::begin_connection(FaultHost& host, const ChoiceStream& choices, uint32_t client,
                                  const Connection* drain) {
   std::optional<Connection>& connection = clients_[client].connection;
-  if (const auto resumed = client == 0 ? contended_keys_.begin_snapshot(host) : std::nullopt) {
+  if (const auto resumed = client == 0
+                               ? contended_keys_.begin_snapshot(host, ordering_machines(host))
+                               : std::nullopt) {
     connection = {Action::kSnapshot, contended_keys_.database(resumed->key), 0,
                   split_redis_commands(contended_keys_.history(resumed->key).snapshot()),
                   resumed->key};
@@ -244,8 +252,9 @@ void RedisLoad::begin_connection(FaultHost& host, const ChoiceStream& choices, u
     connection = {Action::kAudit, tallies_[tally].database, tally,
                   split_redis_commands(tallies_[tally].oracle.audit())};
   } else {
-    connection = drain ? plan_updates(choices, drain->tally)
-                       : plan_connection(choices, client, *configuration);
+    connection = drain
+                     ? plan_updates(choices, drain->tally)
+                     : plan_connection(choices, client, *configuration, is_ordering(node.number()));
   }
   // A node that has not learned of the database's creation yet does not use its quorums.
   if (connection->action == Action::kPrivate &&
@@ -261,7 +270,7 @@ void RedisLoad::continue_contention(FaultHost& host, Chooser& chooser, uint32_t 
   if (!contended_keys_.accepts_operation(key) ||
       !choices.chance(Decision::kSendRedisRequest, 600'000))
     return;
-  const std::vector<uint32_t> machines = host.machines_in_service();
+  const std::vector<uint32_t> machines = ordering_machines(host);
   SimNode& node = host.machine(machines[choices.below(Decision::kNode, machines.size())]);
   if (!node.is_up() || !host.accepts_clients(node.number())) return;
   clients_[client].connection = plan_contention(choices, key);
@@ -279,25 +288,27 @@ RedisLoad::Connection RedisLoad::plan_contention(const ChoiceStream& choices,
 }
 
 RedisLoad::Connection RedisLoad::plan_connection(const ChoiceStream& choices, uint32_t client,
-                                                 const Configuration& configuration) {
+                                                 const Configuration& configuration,
+                                                 bool is_ordering) {
   const size_t database = choices.below(Decision::kBucket, kCheckedDatabases + 1);
   const bool is_checked = database < kCheckedDatabases;
-  if (is_checked && !is_created_[database]) return {Action::kCreate, database};
+  if (is_checked && !is_created_[database])
+    return {is_ordering ? Action::kCreate : Action::kPublish, database};
   if (!is_checked && choices.below(Decision::kOperation, 2) == 0)
     return {Action::kPublish, database};
   const Bucket* bucket = configuration.bucket(redis::database_name(int(database)));
-  if (is_checked && bucket && max_transaction_members_ >= kMinStepEntries &&
+  if (is_checked && is_ordering && bucket && max_transaction_members_ >= kMinStepEntries &&
       choices.below(Decision::kKey, 4) == 0) {
     return plan_contention(
         choices, contended_keys_.pick(database, *bucket, configuration.ring_size, choices));
   }
   const uint64_t kind = choices.below(Decision::kKey, 6);
   if (is_checked && kind >= (database == kStrictDatabase ? 4 : 2))
-    return plan_tally(choices, database);
+    return plan_tally(choices, database, is_ordering);
   const BucketConfig config = config_of(database);
   const bool is_sequential = config.write_quorum + config.read_quorum > config.replication_n ||
                              scenario_.nodes.count + scenario_.nodes.spare_count == 1;
-  const bool is_private = database == kStrictDatabase && is_sequential && kind > 0;
+  const bool is_private = database == kStrictDatabase && is_sequential && is_ordering && kind > 0;
   std::string text = random_pipeline(choices, is_private);
   if (is_private && choices.chance(Decision::kUseLargeKey, scenario_.redis.large_key_per_million))
     text += pick_command(choices, kLargeSetCommands);
@@ -308,7 +319,8 @@ RedisLoad::Connection RedisLoad::plan_connection(const ChoiceStream& choices, ui
           fill_placeholders(text, prefix, choices)};
 }
 
-RedisLoad::Connection RedisLoad::plan_tally(const ChoiceStream& choices, size_t database) {
+RedisLoad::Connection RedisLoad::plan_tally(const ChoiceStream& choices, size_t database,
+                                            bool is_ordering) {
   const size_t kind = choices.below(Decision::kOperation, RedisTally::kKinds);
   std::optional<size_t>& open = open_tallies_[database * RedisTally::kKinds + kind];
   if (!open || tallies_[*open].oracle.update_count() >= kTallyUpdates) {
@@ -316,7 +328,8 @@ RedisLoad::Connection RedisLoad::plan_tally(const ChoiceStream& choices, size_t 
     tallies_.push_back({database, {absl::StrCat("tally", *open), RedisTally::Kind(kind)}});
   }
   const RedisTally& tally = tallies_[*open].oracle;
-  if (tally.kind() == RedisTally::Kind::kDrained && choices.below(Decision::kOperation, 4) == 0)
+  if (tally.kind() == RedisTally::Kind::kDrained && is_ordering &&
+      choices.below(Decision::kOperation, 4) == 0)
     return {Action::kDrain, database, *open, split_redis_commands(tally.drain())};
   return plan_updates(choices, *open);
 }
@@ -488,6 +501,10 @@ void RedisLoad::end_connection(Client& client, bool has_crashed, Findings& findi
     client.model = {};
   }
   client.connection.reset();
+}
+
+void RedisLoad::record_site_loss() {
+  for (Tally& tally : tallies_) tally.oracle.record_disk_loss();
 }
 
 void RedisLoad::record_disk_loss(Findings& findings) {

@@ -46,6 +46,8 @@ class RedisLoad {
                         uint64_t now_us, Findings& findings);
   // Records that a disk was lost, so that writes acknowledged with W = 1 may be lost too.
   void record_disk_loss(Findings& findings);
+  // Records that a site was lost, after its machines have crashed.
+  void record_site_loss();
   // Starts to read the tally keys. Called once the cluster has converged.
   void begin_audit(FaultHost& host, Findings& findings);
   bool is_idle() const;
@@ -94,14 +96,19 @@ class RedisLoad {
   };
 
   BucketConfig config_of(size_t database) const;
+  // Whether the machine is in RedisPlan::site. Commands are ordered only within a site (S2).
+  bool is_ordering(uint32_t machine) const {
+    return machine % scenario_.workload.sites == scenario_.redis.site;
+  }
+  std::vector<uint32_t> ordering_machines(const FaultHost& host) const;
   void begin_connection(FaultHost& host, const ChoiceStream& choices, uint32_t client,
                         const Connection* drain);
   void continue_contention(FaultHost& host, Chooser& chooser, uint32_t client,
                            ContendedKeys::KeyId key);
   Connection plan_connection(const ChoiceStream& choices, uint32_t client,
-                             const Configuration& configuration);
+                             const Configuration& configuration, bool is_ordering);
   Connection plan_contention(const ChoiceStream& choices, ContendedKeys::KeyId key);
-  Connection plan_tally(const ChoiceStream& choices, size_t database);
+  Connection plan_tally(const ChoiceStream& choices, size_t database, bool is_ordering);
   Connection plan_updates(const ChoiceStream& choices, size_t tally);
   void connect(SimNode& node, uint32_t client, const ChoiceStream& choices);
   void expect_publication(FaultHost& host, const Connection& connection);

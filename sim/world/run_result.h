@@ -12,6 +12,7 @@
 #include "sim/workload/client.h"
 #include "sim/world/fault_injector.h"
 #include "sim/world/sim_operator.h"
+#include "sim/world/site_monitor.h"
 
 namespace vordb::sim {
 
@@ -37,6 +38,7 @@ struct RunResult {
   FaultStats faults;
   FaultPointStats fault_points;
   NetworkStats network;
+  SiteStats sites;
   OperatorStats operators;
   DiskFaultCounts disk;
   MessageCoverage messages;

@@ -51,6 +51,25 @@ std::vector<uint32_t> SimOperator::with_role(MachineRole role) const {
   return found;
 }
 
+std::vector<uint32_t> SimOperator::in_site(uint32_t machine, MachineRole role) const {
+  const uint32_t sites = scenario_.workload.sites;
+  std::vector<uint32_t> found = with_role(role);
+  std::erase_if(found, [&](uint32_t other) { return other % sites != machine % sites; });
+  return found;
+}
+
+std::vector<uint32_t> SimOperator::dispensable_machines(bool needs_spare) const {
+  std::vector<uint32_t> found = with_role(MachineRole::kServing);
+  std::erase_if(found, [&](uint32_t machine) {
+    if (needs_spare) return in_site(machine, MachineRole::kSpare).empty();
+    std::vector<uint32_t> joined = in_site(machine, MachineRole::kServing);
+    std::erase_if(joined,
+                  [&](uint32_t other) { return other != machine && !accepts_clients(other); });
+    return joined.size() <= scenario_.nodes.min_serving;
+  });
+  return found;
+}
+
 std::vector<uint32_t> SimOperator::machines_in_service() const {
   std::vector<uint32_t> found;
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
@@ -91,7 +110,7 @@ std::string SimOperator::describe_pending_changes() const {
 // ---- Starting changes
 
 bool SimOperator::begin(FaultKind kind) {
-  if (jobs_.size() >= kMaxJobs) return false;
+  if (jobs_.size() >= kMaxJobs || (!jobs_.empty() && removes_site(jobs_[0].kind))) return false;
   switch (kind) {
     case FaultKind::kJoin:
       return begin_join();
@@ -110,15 +129,32 @@ bool SimOperator::begin(FaultKind kind) {
       return begin_address_change(kind);
     case FaultKind::kClone:
       return begin_clone();
+    case FaultKind::kLoseSite:
+    case FaultKind::kLeaveSite:
+      return begin_site_removal(kind);
     default:
       return false;
   }
+}
+
+void SimOperator::start_with_seeds(uint32_t machine, uint64_t delay_us) {
+  host_->machine(machine).set_seeds(addresses_except(machine));
+  host_->schedule_boot(machine, delay_us);
+  machines_[machine].role = MachineRole::kServing;
 }
 
 bool SimOperator::begin_join() {
   const std::vector<uint32_t> spares = with_role(MachineRole::kSpare);
   if (spares.empty()) return false;
   const uint32_t machine = pick(FaultKind::kJoin, spares);
+  if (in_site(machine, MachineRole::kServing).empty()) {
+    host_->trace_operator("site " + host_->machine(machine).options().site + " is added");
+    for (const uint32_t one : in_site(machine, MachineRole::kSpare))
+      start_with_seeds(
+          one,
+          1 + choice_stream(FaultKind::kJoin).below(Decision::kNewMachineBootDelay, 1'000'000));
+    return true;
+  }
   const bool by_seeds = choice_stream(FaultKind::kJoin).chance(Decision::kJoinViaSeeds, 500'000);
   host_->machine(machine).set_seeds(by_seeds ? addresses_except(machine)
                                              : std::vector<std::string>{});
@@ -132,9 +168,9 @@ bool SimOperator::begin_join() {
 }
 
 bool SimOperator::begin_leave() {
-  const std::vector<uint32_t> serving = with_role(MachineRole::kServing);
-  if (serving.size() <= scenario_.nodes.min_serving) return false;
-  const uint32_t machine = pick(FaultKind::kLeave, serving);
+  const std::vector<uint32_t> candidates = dispensable_machines(false);
+  if (candidates.empty()) return false;
+  const uint32_t machine = pick(FaultKind::kLeave, candidates);
   if (!host_->machine(machine).is_up()) return false;
   machines_[machine].role = MachineRole::kLeaving;
   host_->trace_operator(machine_name(machine) + " is given a leave command");
@@ -143,14 +179,12 @@ bool SimOperator::begin_leave() {
 }
 
 bool SimOperator::begin_removal(FaultKind kind) {
-  const std::vector<uint32_t> serving = with_role(MachineRole::kServing);
-  const std::vector<uint32_t> spares = with_role(MachineRole::kSpare);
   const bool replaced = kind == FaultKind::kReplace;
-  const size_t least = replaced ? 2 : std::max<size_t>(scenario_.nodes.min_serving + 1, 2);
-  if (serving.size() < least || (replaced && spares.empty()) || !jobs_.empty() ||
+  const std::vector<uint32_t> candidates = dispensable_machines(replaced);
+  if (with_role(MachineRole::kServing).size() < 2 || candidates.empty() || !jobs_.empty() ||
       !host_->is_settled())
     return false;
-  const uint32_t machine = pick(kind, serving);
+  const uint32_t machine = pick(kind, candidates);
   machines_[machine].role = MachineRole::kDead;
   host_->trace_operator(machine_name(machine) + " fails permanently");
   host_->crash(machine, SimDiskImage::CrashKind::kKill, "permanent failure");
@@ -159,12 +193,34 @@ bool SimOperator::begin_removal(FaultKind kind) {
   jobs_.back().not_before_us =
       host_->now_us() + choice_stream(kind).below(Decision::kAdminReactionTime, 1'000'000);
   if (!replaced) return true;
-  const uint32_t spare = pick(kind, spares);
-  host_->machine(spare).set_seeds(addresses_except(spare));
-  host_->schedule_boot(spare,
-                       1 + choice_stream(kind).below(Decision::kNewMachineBootDelay, 500'000));
-  machines_[spare].role = MachineRole::kServing;
+  const uint32_t spare = pick(kind, in_site(machine, MachineRole::kSpare));
+  start_with_seeds(spare, 1 + choice_stream(kind).below(Decision::kNewMachineBootDelay, 500'000));
   host_->trace_operator(machine_name(spare) + " replaces " + machine_name(machine));
+  return true;
+}
+
+bool SimOperator::begin_site_removal(FaultKind kind) {
+  std::vector<uint32_t> candidates = with_role(MachineRole::kServing);
+  const size_t serving = candidates.size();
+  std::erase_if(candidates, [&](uint32_t machine) {
+    return is_site_required(scenario_, machine % scenario_.workload.sites) ||
+           in_site(machine, MachineRole::kServing).size() == serving;
+  });
+  if (candidates.empty() || !jobs_.empty() || !host_->is_settled()) return false;
+  const uint32_t target = pick(kind, candidates);
+  const bool is_lost = kind == FaultKind::kLoseSite;
+  host_->trace_operator("site " + host_->machine(target).options().site +
+                        (is_lost ? " is destroyed" : " is given a leave command"));
+  for (const uint32_t machine : in_site(target, MachineRole::kServing)) {
+    machines_[machine].role = is_lost ? MachineRole::kDead : MachineRole::kLeaving;
+    if (!is_lost) continue;
+    host_->crash(machine, SimDiskImage::CrashKind::kKill, "loss of the site");
+    host_->change_disk(machine, nullptr, false);
+  }
+  if (is_lost) host_->record_site_loss();
+  jobs_.push_back({kind, target});
+  jobs_.back().not_before_us =
+      host_->now_us() + choice_stream(kind).below(Decision::kAdminReactionTime, 1'000'000);
   return true;
 }
 
@@ -259,8 +315,39 @@ bool SimOperator::is_member(const SimNode& observer, const SimNode& subject) con
                      });
 }
 
+// An interrupted forced recovery must be repeated until all survivors have the same result.
+bool SimOperator::is_site_removed(const Job& job) const {
+  std::set<std::string> clusters;
+  for (const uint32_t machine : members()) {
+    if (!host_->machine(machine).is_up()) return false;
+    const auto configuration = host_->machine(machine).shards()[0].configuration();
+    const SiteId site =
+        configuration->site_named(host_->machine(job.target_machine).options().site);
+    if (configuration->epoch == 0 || !configuration->site_members(site).empty()) return false;
+    clusters.insert(configuration->cluster_id);
+  }
+  return clusters.size() == 1;
+}
+
+// After a loss, the operator alternates between `force`, which is rejected if the survivors have a
+// majority, and `remove`, which fails if they have none.
+ClusterChange SimOperator::site_removal_request(const Job& job) {
+  ClusterChange change;
+  change.accept_loss = job.kind == FaultKind::kLoseSite;
+  if (job.kind == FaultKind::kLoseSite && job.step == 0) {
+    change.kind = ClusterChange::Kind::kForce;
+    for (const uint32_t machine : members()) change.survivors.push_back(machine_name(machine));
+    has_forced_ = true;
+  } else {
+    change.kind = change.accept_loss ? ClusterChange::Kind::kRemove : ClusterChange::Kind::kLeave;
+    change.site = host_->machine(job.target_machine).options().site;
+  }
+  return change;
+}
+
 // Evaluated from the state that the nodes themselves report.
 bool SimOperator::is_done(const Job& job) const {
+  if (removes_site(job.kind)) return is_site_removed(job);
   SimNode& subject = host_->machine(job.target_machine);
   if (job.kind == FaultKind::kBitRot) return is_healthy(subject);
   if (job.kind == FaultKind::kJoin) {
@@ -316,6 +403,11 @@ void SimOperator::send_request(Job& job) {
       change.accept_loss = job.accept_loss;
       job.contact_machine = job.target_machine;
       break;
+    case FaultKind::kLoseSite:
+    case FaultKind::kLeaveSite:
+      change = site_removal_request(job);
+      job.contact_machine = pick(job.kind, candidates);
+      break;
     default:
       change.kind = job.step == 0                     ? ClusterChange::Kind::kDown
                     : job.kind == FaultKind::kReplace ? ClusterChange::Kind::kReplace
@@ -362,13 +454,18 @@ void SimOperator::finish(const Job& job) {
   }
   if (job.kind == FaultKind::kJoin || job.kind == FaultKind::kBitRot) return;
   // A machine that left or was removed is shut down immediately and gets an empty disk.
-  machines_[job.target_machine].role = MachineRole::kSpare;
-  machines_[job.target_machine].backup.reset();
-  // Cancel the other changes of this machine.
-  std::erase_if(jobs_,
-                [&](const Job& other) { return other.target_machine == job.target_machine; });
-  host_->crash(job.target_machine, SimDiskImage::CrashKind::kKill, "shutdown");
-  if (job.kind == FaultKind::kLeave) host_->change_disk(job.target_machine, nullptr, false);
+  const std::vector<uint32_t> removed = removes_site(job.kind)
+                                            ? in_site(job.target_machine, role(job.target_machine))
+                                            : std::vector{job.target_machine};
+  for (const uint32_t machine : removed) {
+    const bool has_disk =
+        std::exchange(machines_[machine].role, MachineRole::kSpare) == MachineRole::kLeaving;
+    machines_[machine].backup.reset();
+    // Cancel the other changes of this machine.
+    std::erase_if(jobs_, [&](const Job& other) { return other.target_machine == machine; });
+    host_->crash(machine, SimDiskImage::CrashKind::kKill, "shutdown");
+    if (has_disk) host_->change_disk(machine, nullptr, false);
+  }
 }
 
 void SimOperator::on_response(uint32_t machine, const ClusterChangeReply& reply) {
@@ -389,11 +486,14 @@ void SimOperator::on_response(uint32_t machine, const ClusterChangeReply& reply)
   if (reply.error.has_value()) {
     ++stats_.rejected;
     host_->trace_operator(description + " was rejected: " + reply.error->message);
+    if (found->kind == FaultKind::kLoseSite)
+      found->step = found->step == 0 && reply.error->code == ErrorCode::kConflict ? 1 : 0;
     // The operator has now been warned about the data loss, and accepts it in the retry.
     if (found->step == 1 || found->kind == FaultKind::kLeave) found->accept_loss = true;
     return;
   }
   host_->trace_operator(description + ", step " + std::to_string(found->step) + ": ok");
+  if (removes_site(found->kind)) return;  // poll() waits for all other members
   const bool two_steps = found->kind == FaultKind::kRemove || found->kind == FaultKind::kReplace;
   if (two_steps && found->step == 0) {
     found->step = 1;
@@ -437,12 +537,12 @@ uint64_t SimOperator::total_member_boot_count() const {
 bool SimOperator::begin_clone() {
   constexpr FaultKind kind = FaultKind::kClone;
   const std::vector<uint32_t> serving = with_role(MachineRole::kServing);
-  const std::vector<uint32_t> spares = with_role(MachineRole::kSpare);
-  if (serving.size() < 2 || spares.empty() || !jobs_.empty() || !host_->is_settled() ||
+  const std::vector<uint32_t> candidates = dispensable_machines(true);
+  if (serving.size() < 2 || candidates.empty() || !jobs_.empty() || !host_->is_settled() ||
       host_->has_active_fault())
     return false;
-  const uint32_t machine = pick(kind, serving);
-  const uint32_t spare = pick(kind, spares);
+  const uint32_t machine = pick(kind, candidates);
+  const uint32_t spare = pick(kind, in_site(machine, MachineRole::kSpare));
   std::optional<SimRecordStore>& backup = machines_[machine].backup;
   const bool is_old = backup && choice_stream(kind).chance(Decision::kCloneFromBackup, 500'000);
   const SimRecordStore copy = is_old ? *backup : host_->machine(machine).disk().copy();

@@ -3,7 +3,8 @@
 //
 // A disk or machine is lost only while the cluster is healthy and no membership change is in
 // progress, so that two replicas are never lost at once. At least `min_serving` nodes (see
-// Scenario) keep serving. A request is retried until it has taken effect, regardless of crashes.
+// Scenario) keep serving in each site, unless the whole site is removed. A request is retried until
+// it has taken effect, regardless of crashes.
 #pragma once
 
 #include <cstdint>
@@ -50,6 +51,8 @@ class OperatorHost {
   // Replaces the disk of a stopped machine with `backup`, or with an empty one if that is null.
   // `loses_replica` is true if the cluster relied on the contents of the old disk.
   virtual void change_disk(uint32_t machine, const SimRecordStore* backup, bool loses_replica) = 0;
+  // Reports that all machines of a site have been destroyed.
+  virtual void record_site_loss() = 0;
   // Marks the machine's disk as corrupt, or as repaired.
   virtual void set_disk_corrupt(uint32_t machine, bool corrupt) = 0;
   virtual void trace_operator(const std::string& text) = 0;
@@ -86,10 +89,14 @@ class SimOperator {
   bool accepts_clients(uint32_t machine) const;
   // Members, including those that are joining or leaving.
   std::vector<uint32_t> machines_in_service() const;
+  // The machines with this role in the site of `machine`.
+  std::vector<uint32_t> in_site(uint32_t machine, MachineRole role) const;
   // The addresses of the other members.
   std::vector<std::string> addresses_except(uint32_t machine) const;
   // Describes the changes in progress; empty if there are none.
   std::string describe_pending_changes() const;
+  // Whether a forced recovery may have taken effect.
+  bool has_forced() const { return has_forced_; }
   const OperatorStats& stats() const { return stats_; }
 
  private:
@@ -113,6 +120,10 @@ class SimOperator {
 
   bool begin_join();
   bool begin_leave();
+  void start_with_seeds(uint32_t machine, uint64_t delay_us);
+  bool begin_site_removal(FaultKind kind);
+  ClusterChange site_removal_request(const Job& job);
+  bool is_site_removed(const Job& job) const;
   bool begin_removal(FaultKind kind);
   bool begin_disk_loss(FaultKind kind);
   bool begin_corruption();
@@ -129,6 +140,8 @@ class SimOperator {
     return from[size_t(choice_stream(kind).below(Decision::kMachine, from.size()))];
   }
   std::vector<uint32_t> with_role(MachineRole role) const;
+  // The serving machines whose site has a spare if `needs_spare`, and else more than `min_serving`.
+  std::vector<uint32_t> dispensable_machines(bool needs_spare) const;
   // Serving machines, excluding those with a pending join command (see accepts_clients()).
   std::vector<uint32_t> members() const;
   void send_request(Job& job);
@@ -144,6 +157,7 @@ class SimOperator {
   std::vector<Job> jobs_;
   uint64_t last_request_ = 0;
   OperatorStats stats_;
+  bool has_forced_ = false;
 };
 
 }  // namespace vordb::sim

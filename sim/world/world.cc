@@ -48,6 +48,8 @@ NodeOptions options_of(const Scenario& scenario, uint32_t machine, bool buffered
   options.node_id = "n" + std::to_string(machine);
   options.address = address_of(machine);
   if (scenario.nodes.zones > 0) options.zone = "z" + std::to_string(machine % scenario.nodes.zones);
+  if (const std::vector<std::string>& sites = scenario.sites.names; !sites.empty())
+    (scenario.sites.are_zones ? options.zone : options.site) = sites[machine % sites.size()];
   const Scenario::Bootstrap bootstrap = scenario.nodes.bootstrap;
   if (bootstrap != Scenario::Bootstrap::kJoin && machine < scenario.nodes.count) {
     for (uint32_t one = 0; one < scenario.nodes.count; ++one) {
@@ -93,6 +95,7 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       permanent_faults_(scenario),
       open_loop_(scenario, *keyspace_),
       redis_load_(scenario),
+      site_monitor_(scenario),
       scripted_steps_(scenario),
       fault_points_(scenario.faults, chooser_),
       has_random_knobs_(has_random_knobs(scenario.faults, chooser_)) {}
@@ -113,12 +116,15 @@ World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
     machines_[machine].node->set_cpu_cost(scenario.cost);
   }
   links_ = Box<LinkMatrix>(LinkMatrix(node_count(), chooser_, now_us_));
+  if (!scenario.sites.names.empty())
+    links_->set_sites(uint32_t(scenario.sites.names.size()), scenario.sites.links);
   sim_operator_ = Box<SimOperator>(SimOperator(scenario, chooser_, findings_, *this));
   const FaultInjector::Limits limits{is_buffered_, scenario.duration_ms, node_count(),
                                      clock_offset_ms(scenario, node_count())};
   faults_ = Box<FaultInjector>(FaultInjector(scenario.faults, limits, chooser_, *this));
   ClusterShape shape;
   shape.nodes = node_count();
+  shape.sites = scenario.workload.sites;
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     const bool takes_disks = is_membership_fault(FaultKind(kind)) ||
                              FaultKind(kind) == FaultKind::kReadError ||
@@ -314,7 +320,10 @@ void World::send_to_peer(uint32_t from, const std::string& address, PeerBytes me
     ++links_->stats().unreachable_drops;
     return update_connection(from, address, std::nullopt);
   }
-  const LinkMatrix::SendResult sent = links_->send(from, machine, message.bytes.size());
+  const LinkMatrix::SendResult sent =
+      links_->send(from, machine, message.bytes.size(), message.traffic);
+  if (is_monitoring_sites() && sent.copies > 0)
+    site_monitor_.record_message(from, machine, message, sent.arrival_us[0] - now_us_);
   // A cut link gives no notice. After a reset, the connection is closed for a moment.
   if (links_->is_connected(from, machine) && sent.copies > 0) {
     const SimNode& target = *machines_[machine].node;
@@ -496,6 +505,10 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
       has_forced_reservation_ &&
       faults_->had_fault_since(affected_us -
                                std::min(affected_us, coordinator::TransferBackoff::kMaxDelayUs));
+  if (scenario_.workload.sites > 1)
+    causes.site_size = uint32_t(sim_operator_->in_site(node, MachineRole::kServing).size());
+  causes.forced_recovery = sim_operator_->has_forced();
+  causes.site_lag = site_monitor_.last_saturated_us() > affected_us;
   causes.membership_changing = last_unsettled_us_ >= affected_us;
   causes.non_member =
       sim_operator_->role(node) != MachineRole::kServing || causes.membership_changing;
@@ -521,6 +534,9 @@ void World::note(uint32_t client, const std::string& text) {
 }
 
 void World::check_response(const Call& call, const ClientReply& reply, uint64_t sent_at_us) {
+  if (is_monitoring_sites() && row_of(call.operation).is_key_op &&
+      reply.kind != ClientReply::Kind::kError)
+    site_monitor_.record_response(call.node, call.bucket, call.is_mutation(), now_us_ - sent_at_us);
   if (!call.is_context_tampered)
     return permanent_faults_.check_response(*this, call, reply, sent_at_us, findings_);
   findings_.record_check(Property::kTamperedContextRejected, true);
@@ -716,6 +732,11 @@ void World::set_disk_corrupt(uint32_t machine, bool corrupt) {
   faults_->set_disk_corrupt(machine, corrupt, now_us_);
   // Writes that only this disk has received since the corruption are lost with it.
   record_disk_loss();
+}
+
+void World::record_site_loss() {
+  oracles_->on_site_lost(step());
+  redis_load_.record_site_loss();
 }
 
 void World::record_disk_loss() {
@@ -971,6 +992,16 @@ void World::track_quiescence() {
   }
   if (now_us_ <= permanent_faults_.disks_drained_us()) last_unhealthy_us_ = now_us_;
   if (!is_settled()) last_unsettled_us_ = now_us_;
+  if (is_monitoring_sites()) {
+    // The lag of the stable time is relative to the wall clock.
+    const uint64_t disturbed_us =
+        clock_steps() > 0 || faults_->had_fault_since(now_us_)
+            ? now_us_
+            : std::max({last_unhealthy_us_, last_unsettled_us_, false_suspicion_us_,
+                        faults_->last_fault_end_us()});
+    site_monitor_.poll(*this, now_us_, now_us_ - phase_since_us_, now_us_ - disturbed_us,
+                       findings_);
+  }
   const uint64_t since_us = now_us_ - std::min(now_us_, kCheckEveryUs);
   oracles_->on_tick(step(), now_us_,
                     last_unhealthy_us_ <= since_us && last_unsettled_us_ <= since_us &&
@@ -999,6 +1030,8 @@ void World::run_periodic_checks() {
     const SimDiskImage& disk = machine.node->disk();
     if (std::exchange(machine.inspected_digest, disk.records().digest()) != disk.records().digest())
       disk_oracle_.inspect(index, disk);
+    if (machine.node->is_up())
+      disk_oracle_.on_configuration(index, *machine.node->shards()[0].configuration());
   }
   sim_operator_->poll();
   change_users();
@@ -1064,6 +1097,7 @@ RunResult World::result() {
   result.faults = faults_->stats(now_us_);
   result.fault_points = fault_points_.stats();
   result.network = links_->stats();
+  result.sites = site_monitor_.stats();
   result.operators = sim_operator_->stats();
   for (const Machine& machine : machines_) {
     result.boots += machine.node->boot_count();

@@ -141,6 +141,7 @@ class World : public ClientHost,
   void on_configuration_change(uint32_t node, uint64_t previous_epoch,
                                const Configuration& configuration) override {
     configuration_oracle_.on_configuration(node, previous_epoch, configuration);
+    disk_oracle_.on_configuration(node, configuration);
     user_oracle_.on_configuration(configuration, findings_);
     users_.on_configuration(configuration);
   }
@@ -169,6 +170,7 @@ class World : public ClientHost,
   void change_disk(uint32_t machine, const SimRecordStore* backup, bool loses_replica) override;
   void set_disk_corrupt(uint32_t machine, bool corrupt) override;
   void trace_operator(const std::string& text) override;
+  void record_site_loss() override;
 
   // ---- ScriptedStepHost
   FaultInjector& faults() override { return *faults_; }
@@ -193,6 +195,9 @@ class World : public ClientHost,
   void run_periodic_checks();
   void schedule_load(EventKind kind, uint64_t delay_us);
   void record_disk_loss();
+  bool is_monitoring_sites() const {
+    return phase_ == Phase::kLoad && !scenario_.sites.names.empty();
+  }
   bool is_single_node() const { return machines_.size() == 1; }
   void change_users();
   void on_user_change_response(uint32_t node, const ClusterChangeReply& reply);

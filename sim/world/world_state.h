@@ -32,6 +32,7 @@
 #include "sim/world/redis_load.h"
 #include "sim/world/scripted_step_runner.h"
 #include "sim/world/sim_operator.h"
+#include "sim/world/site_monitor.h"
 
 namespace vordb::sim {
 
@@ -96,6 +97,7 @@ struct WorldState {
   PermanentFaultInjector permanent_faults_;
   OpenLoopLoad open_loop_;
   RedisLoad redis_load_;
+  SiteMonitor site_monitor_;
   ScriptedStepRunner scripted_steps_;
   FaultPointInjector fault_points_;
   const bool has_random_knobs_;

@@ -24,6 +24,54 @@ const char* verdict_of(const RunResult& result) {
   return result.is_interrupted ? "NOT RUN" : to_string(result.outcome);
 }
 
+std::string milliseconds_text(const DurationSamples& samples, uint64_t percent) {
+  if (samples.count() == 0) return "-";
+  return absl::StrFormat("%.1f", double(samples.percentile_us(percent)) / 1000);
+}
+
+void append_site_tables(std::string& out, const Scenario& scenario, const SiteStats& stats) {
+  if (stats.load_us == 0) return;
+  const std::vector<std::string>& names = scenario.sites.names;
+  out += "\n";
+  static constexpr char kRow[] = "%-40s %10s %10s %10s %10s\n";
+  absl::StrAppendFormat(&out, kRow, "client latency (ms)", "write p50", "write p99", "read p50",
+                        "read p99");
+  for (const auto& [key, latency] : stats.latency) {
+    absl::StrAppendFormat(
+        &out, kRow, names[key.first] + " " + scenario.workload.buckets[key.second].config.name,
+        milliseconds_text(latency.writes, 50), milliseconds_text(latency.writes, 99),
+        milliseconds_text(latency.reads, 50), milliseconds_text(latency.reads, 99));
+  }
+  out += "\n";
+  absl::StrAppendFormat(&out, kRow, "replication (ms), uncompressed traffic", "delay p50",
+                        "delay p99", "max lag", "kbit/s");
+  for (const auto& [key, link] : stats.links) {
+    absl::StrAppendFormat(&out, kRow, names[key.first] + " to " + names[key.second],
+                          milliseconds_text(link.delay, 50), milliseconds_text(link.delay, 99),
+                          absl::StrCat(link.max_lag_ms),
+                          absl::StrCat(link.bytes * 8000 / stats.load_us));
+  }
+}
+
+Json sites_to_json(const Scenario& scenario, const SiteStats& stats) {
+  const auto percentiles = [](const DurationSamples& samples) {
+    return Json{{"count", samples.count()},
+                {"p50_us", samples.percentile_us(50)},
+                {"p99_us", samples.percentile_us(99)}};
+  };
+  const std::vector<std::string>& names = scenario.sites.names;
+  Json json = Json::object();
+  for (const auto& [key, latency] : stats.latency) {
+    json[names[key.first]]["buckets"][scenario.workload.buckets[key.second].config.name] = {
+        {"writes", percentiles(latency.writes)}, {"reads", percentiles(latency.reads)}};
+  }
+  for (const auto& [key, link] : stats.links) {
+    json[names[key.first]]["links"][names[key.second]] = {
+        {"bytes", link.bytes}, {"delay", percentiles(link.delay)}, {"max_lag_ms", link.max_lag_ms}};
+  }
+  return json;
+}
+
 }  // namespace
 
 std::string format_report(const Scenario& scenario, const RunResult& result, uint64_t real_ms) {
@@ -53,6 +101,7 @@ std::string format_report(const Scenario& scenario, const RunResult& result, uin
                         clients.abandoned, clients.resends);
   absl::StrAppendFormat(&out, "%u pipelined (%u of them ordered after the previous call)\n",
                         clients.pipelined, clients.pipeline_waits);
+  append_site_tables(out, scenario, result.sites);
   std::vector<PropertyCount> counts;
   counts.reserve(kPropertyCount);
   for (int property = 0; property < kPropertyCount; ++property)
@@ -108,6 +157,7 @@ std::string to_json(const Scenario& scenario, const RunResult& result, uint64_t 
                {"timeline", result.scripted_step_results},
                {"low_activity", result.is_low_activity},
                {"untested", result.coverage_gaps}};
+  if (!scenario.sites.names.empty()) json["sites"] = sites_to_json(scenario, result.sites);
   json["violations"] = Json::array();
   for (const Violation& violation : result.findings.violations())
     json["violations"].push_back(

@@ -1,0 +1,385 @@
+// The failures that the rules in docs/internals/sites.md prevent.
+#include <doctest/doctest.h>
+
+#include <string>
+#include <vector>
+
+#include "core/cluster/config/configuration.h"
+#include "proto/peer.pb.h"
+#include "sim/histories/cluster_harness.h"
+
+namespace vordb::sim::site_test {
+
+namespace {
+
+using Kind = ClusterChange::Kind;
+constexpr int kKeys = 32;  // enough for every partition
+
+ClientRequest make_request(Operation operation, const std::string& key,
+                           const std::string& bucket = "") {
+  ClientRequest request;
+  request.operation = operation;
+  request.bucket = bucket;
+  request.key = key;
+  if (operation == Operation::kPut) request.value = "value";
+  return request;
+}
+
+bool carries_data(const pb::PeerMessage& m) {
+  return m.has_delta() || m.has_gossip() || m.has_push() || m.has_snapshot_part();
+}
+
+struct Sites : ClusterHarness {
+  // Each character is a node, and the name of its site.
+  explicit Sites(const std::string& layout) {
+    for (const char site : layout) add(site);
+    run_for(20'000);
+  }
+  void add(char site) {
+    sites += site;
+    options.site = std::string(1, site);
+    add_node();
+    run_for(2'000);
+  }
+
+  void cut_wan() {
+    link_filter = [this](size_t from, size_t to, const pb::PeerMessage&) {
+      return sites[from] != sites[to];
+    };
+  }
+  void drop_wan_data() {
+    link_filter = [this](size_t from, size_t to, const pb::PeerMessage& m) {
+      return sites[from] != sites[to] && carries_data(m);
+    };
+  }
+  void heal() {
+    link_filter = nullptr;
+    run_for(20'000);
+  }
+
+  ClientReply run(size_t node, ClientRequest request) {
+    const ClientId client = submit(node, std::move(request));
+    for (settle(); !reply(client);) run_for(kTickMs);
+    return *reply(client);
+  }
+  bool succeeds(size_t node, ClientRequest request) {
+    return run(node, std::move(request)).kind != ClientReply::Kind::kError;
+  }
+  void create_bucket(const BucketConfig& config) {
+    ClientRequest request = make_request(Operation::kCreateBucket, "");
+    request.config = config;
+    REQUIRE(succeeds(0, request));
+    run_for(15'000);
+  }
+  // Runs the operation on kKeys keys, and counts the replies of this kind.
+  int count(size_t node, Operation operation, ClientReply::Kind kind,
+            const std::string& bucket = "") {
+    int found = 0;
+    for (int key = 0; key < kKeys; ++key)
+      found += run(node, make_request(operation, std::to_string(key), bucket)).kind == kind;
+    return found;
+  }
+  void write_keys(size_t node, const std::string& bucket = "") {
+    REQUIRE(count(node, Operation::kPut, ClientReply::Kind::kOk, bucket) == kKeys);
+  }
+  int present_keys(size_t node, const std::string& bucket = "") {
+    return count(node, Operation::kGet, ClientReply::Kind::kValue, bucket);
+  }
+
+  // Returns the message of the error, or an empty string.
+  std::string change(size_t node, ClusterChange request) {
+    request.request = ++last_request;
+    for (change_cluster(node, request); !change_replies.contains(last_request);) run_for(kTickMs);
+    return change_replies[last_request] ? change_replies[last_request]->message : "";
+  }
+  std::string force(size_t node, const std::string& site, bool accept_loss = true) {
+    return change(node, {.kind = Kind::kForce, .accept_loss = accept_loss, .site = site});
+  }
+  void destroy(char site) {
+    for (size_t node = 0; node < nodes(); ++node) {
+      if (sites[node] == site) stop(node);
+    }
+    run_for(10'000);
+  }
+  const Configuration& configuration(size_t node) { return *shard(node).configuration(); }
+
+  std::string sites;
+  uint64_t last_request = 0;
+};
+
+}  // namespace
+
+TEST_CASE("S1: a tombstone stays until the older write of another site has arrived") {
+  Sites c("ab");
+  c.cut_wan();
+  c.write_keys(1);
+  c.run_for(1'000);
+  c.write_keys(0);
+  CHECK(c.count(0, Operation::kDelete, ClientReply::Kind::kOk) == kKeys);
+  c.run_for(60'000);
+  c.heal();
+  CHECK(c.present_keys(0) + c.present_keys(1) == 0);
+}
+
+TEST_CASE("S1: a node leaves only once the other sites have its writes") {
+  Sites c("aaab");
+  c.cut_wan();
+  c.write_keys(2);
+  c.change_cluster(2, {.kind = Kind::kLeave, .node = "n3", .accept_loss = true});
+  c.run_for(30'000);
+  REQUIRE(c.configuration(0).member(3)->status == MemberStatus::kLeaving);
+  c.heal();
+  CHECK_FALSE(c.configuration(0).is_member(3));
+  CHECK(c.present_keys(3) == kKeys);
+}
+
+TEST_CASE("S2: quorums count within a site, and one that is too small rejects at once") {
+  Sites c("aaab");
+  c.create_bucket({"strict", BucketType::kLww, 0, 3, 2, 2});
+  c.cut_wan();
+  const uint64_t start_ms = c.now_ms();
+  c.write_keys(0, "strict");
+  CHECK(c.present_keys(1, "strict") == kKeys);
+  const ClientError error = c.run(3, make_request(Operation::kPut, "k", "strict")).error;
+  CHECK(error.outcome == Outcome::kRejected);
+  CHECK(error.code == ErrorCode::kUnavailable);
+  CHECK(c.now_ms() == start_ms);
+}
+
+TEST_CASE("S3: a request never falls back to another site") {
+  Sites c("aab");
+  c.create_bucket({"single", BucketType::kLww, 0, 1, 1, 1});
+  c.stop(1);
+  c.run_for(10'000);
+  const int accepted = c.count(0, Operation::kPut, ClientReply::Kind::kOk, "single");
+  CHECK((accepted > 0 && accepted < kKeys));
+}
+
+TEST_CASE("S3: a context from another site is unavailable until its writes have arrived") {
+  Sites c("ab");
+  c.cut_wan();
+  ClientRequest read = make_request(Operation::kGet, "k");
+  read.context = c.run(0, make_request(Operation::kPut, "k")).context;
+  CHECK(c.run(1, read).error.code == ErrorCode::kUnavailable);
+  c.heal();
+  CHECK(c.run(1, read).value == "value");
+}
+
+TEST_CASE("S4: a join that is stuck in one site does not block one in another") {
+  Sites c("aaab");
+  c.write_keys(0);
+  c.link_filter = [](size_t, size_t to, const pb::PeerMessage& m) {
+    return to == 4 && carries_data(m);
+  };
+  c.add('b');
+  c.add('a');
+  c.run_for(30'000);
+  for (const Partition& partition : c.configuration(0).partitions)
+    CHECK(partition.sites[0].move_epoch == 0);
+  CHECK(c.configuration(0).partitions[0].sites[1].move_epoch != 0);
+  CHECK(c.present_keys(5) == kKeys);
+}
+
+TEST_CASE("S5: a site without data does not report keys as absent") {
+  Sites c("aaa");
+  c.write_keys(0);
+  SUBCASE("it is new") {
+    c.drop_wan_data();
+    c.add('b');
+  }
+  SUBCASE("its only disk was replaced") {
+    c.add('b');
+    c.run_for(20'000);
+    c.drop_wan_data();
+    c.stop(3);
+    c.disk(3).wipe();
+    REQUIRE(c.restart(3).ok());
+  }
+  c.run_for(40'000);
+  CHECK(c.count(3, Operation::kGet, ClientReply::Kind::kNotFound) == 0);
+  c.heal();
+  CHECK(c.present_keys(3) == kKeys);
+}
+
+TEST_CASE("S5: a site that leaves hands over the writes that only it has") {
+  Sites c("aab");
+  c.drop_wan_data();
+  c.write_keys(2);
+  c.change_cluster(0, {.kind = Kind::kLeave, .site = "b"});
+  c.run_for(30'000);
+  CHECK(c.configuration(0).is_member(3));
+  c.heal();
+  CHECK_FALSE(c.configuration(0).is_member(3));
+  CHECK(c.present_keys(0) == kKeys);
+}
+
+TEST_CASE("S6: a new idempotency owner does not wait for an unreachable site") {
+  Sites c("aaaab");
+  c.write_keys(0);
+  c.run_for(5'000);
+  c.cut_wan();
+  c.stop(3);
+  c.run_for(10'000);
+  REQUIRE(c.change(0, {.kind = Kind::kRemove, .node = "n4", .accept_loss = true}) == "");
+  c.run_for(20'000);
+  for (int key = 0; key < kKeys; ++key) {
+    ClientRequest increment = make_request(Operation::kCounterIncrement, std::to_string(key));
+    increment.request_token = increment.key;
+    CHECK(c.run(0, increment).error.message == "");
+  }
+}
+
+TEST_CASE("S7: an isolated site does not purge a set that another site keeps renewing") {
+  Sites c("ab");
+  c.create_bucket({"sessions", BucketType::kOrswot, 10, 3, 1, 1});
+  ClientRequest add = make_request(Operation::kSetAdd, "k", "sessions");
+  for (int i = 0; i < 20; ++i) {
+    add.elements = {std::to_string(i)};
+    REQUIRE(c.succeeds(0, add));
+    c.run_for(4'000);
+    if (i == 0) c.cut_wan();
+    if (i == 15) c.link_filter = nullptr;
+  }
+  for (const size_t node : {0, 1})
+    CHECK(c.run(node, make_request(Operation::kSetMembers, "k", "sessions")).items.size() == 20);
+}
+
+TEST_CASE("S8: a write sends one message to each replica of another site, and gets none back") {
+  Sites c("aaabbb");
+  c.sent_messages.clear();
+  ClientRequest put = make_request(Operation::kPut, "k");
+  put.w = 2;
+  REQUIRE(c.succeeds(0, put));
+  int crossings = 0;
+  for (const auto& message : c.sent_messages)
+    crossings += c.sites[message.from] != c.sites[message.to];
+  CHECK(crossings == 3);
+}
+
+TEST_CASE("S9: a site that lags behind another one still reads a single replica") {
+  Sites c("abbb");
+  c.drop_wan_data();
+  for (int round = 0; round < 40; ++round) c.write_keys(0);
+  c.run_for(5'000);
+  REQUIRE(c.shard(1).stats(c.now_ms()).peers[1].lag_ms >= 3'000);
+  c.sent_messages.clear();
+  CHECK(c.count(1, Operation::kGet, ClientReply::Kind::kNotFound) == kKeys);
+  CHECK(c.sent_messages.empty());
+}
+
+TEST_CASE("S10: lag is reported while only membership messages arrive, and not while all is idle") {
+  Sites c("ab");
+  c.write_keys(0);
+  const auto lag_ms = [&] { return c.shard(1).stats(c.now_ms()).peers[1].lag_ms; };
+  for (int step = 0; step < 300; ++step) {
+    c.run_for(kTickMs);
+    REQUIRE(lag_ms() == 0);
+  }
+  c.drop_filter = [](const pb::PeerMessage& m) { return !m.has_cluster_message(); };
+  c.write_keys(0);
+  c.run_for(20'000);
+  CHECK(lag_ms() >= 20'000);
+}
+
+TEST_CASE("S11: a minority site restarts and serves while the majority is unreachable") {
+  Sites c("aaabb");
+  c.cut_wan();
+  for (const size_t node : {3, 4}) REQUIRE(c.restart(node).ok());
+  c.run_for(12'000);
+  c.write_keys(3);
+  c.heal();
+  CHECK(c.present_keys(0) == kKeys);
+}
+
+TEST_CASE("S12: a site that returns with a wrong clock does not expire the keys of the others") {
+  Sites c("aabb");
+  c.create_bucket({"hour", BucketType::kLww, 3600, 3, 1, 1});
+  c.write_keys(0, "hour");
+  c.cut_wan();
+  for (const size_t node : {2, 3}) {
+    c.set_clock_error(node, 86'400'000);
+    REQUIRE(c.restart(node).ok());
+  }
+  c.run_for(30'000);
+  c.write_keys(2);
+  c.heal();
+  CHECK(c.present_keys(0, "hour") == kKeys);
+  CHECK(c.run(0, make_request(Operation::kPut, "k")).timestamp_ms < c.now_ms() + 60'000);
+}
+
+TEST_CASE("F1: a forced recovery keeps the data of all survivors") {
+  Sites c("aaabbb");
+  c.create_bucket({"single", BucketType::kLww, 0, 1, 1, 1});
+  CHECK(c.force(3, "b") != "");  // the other site responds
+  c.destroy('a');
+  c.write_keys(3, "single");
+  const std::string old_id = c.configuration(3).cluster_id;
+  CHECK(c.force(3, "b", false) != "");
+  CHECK(c.configuration(3).cluster_id == old_id);
+  CHECK(c.force(3, "b") == "");
+  c.add('c');
+  c.run_for(30'000);
+  for (const size_t node : {3, 4, 5, 6}) CHECK(c.present_keys(node, "single") == kKeys);
+}
+
+TEST_CASE("F1: survivors that have the majority remove the lost site instead") {
+  Sites c("aaabb");
+  c.destroy('b');
+  CHECK(c.force(0, "a") != "");
+  CHECK(c.change(0, {.kind = Kind::kRemove, .site = "b"}) != "");
+  CHECK(c.change(0, {.kind = Kind::kRemove, .accept_loss = true, .site = "b"}) == "");
+  CHECK_FALSE(c.configuration(0).has_several_sites());
+}
+
+TEST_CASE("F2: an interrupted recovery can be repeated through any survivor") {
+  Sites c("aaabbb");
+  c.destroy('a');
+  c.write_keys(5);
+  c.link_filter = [](size_t, size_t to, const pb::PeerMessage& m) {
+    return to == 5 && m.cluster_message().force_request().has_configuration();
+  };
+  CHECK(c.force(3, "b") != "");
+  REQUIRE(c.configuration(3).cluster_id != c.configuration(5).cluster_id);
+  c.heal();
+  size_t contact = 3;
+  SUBCASE("one that has installed the result") {}
+  SUBCASE("one that has not") { contact = 5; }
+  CHECK(c.force(contact, "b") == "");
+  c.run_for(20'000);
+  for (const size_t node : {3, 4, 5}) {
+    CHECK(c.configuration(node).cluster_id == c.configuration(3).cluster_id);
+    CHECK(c.present_keys(node) == kKeys);
+  }
+}
+
+TEST_CASE("F3: a survivor with only part of a snapshot starts that partition anew") {
+  Sites c("aaa");
+  for (int round = 0; round < 2; ++round) c.write_keys(0);
+  c.run_for(10'000);
+  c.drop_wan_data();
+  c.add('b');
+  c.add('b');
+  c.run_for(10'000);
+  c.destroy('a');
+  CHECK(c.force(3, "b", false).find("8 of 8 partitions") != std::string::npos);
+  CHECK(c.force(3, "b") == "");
+  c.run_for(30'000);
+  c.write_keys(3);
+  CHECK(c.present_keys(4) == kKeys);
+}
+
+TEST_CASE("F4: the lost majority stops acknowledging writes when it returns") {
+  Sites c("aaabb");
+  c.destroy('a');
+  REQUIRE(c.force(3, "b") == "");
+  for (const size_t node : {0, 1, 2}) REQUIRE(c.restart(node).ok());
+  c.run_for(20'000);
+  c.cut_wan();
+  REQUIRE(c.restart(0).ok());
+  c.run_for(20'000);
+  for (const size_t node : {0, 1, 2})
+    CHECK_FALSE(c.succeeds(node, make_request(Operation::kPut, "k")));
+  c.write_keys(3);
+}
+
+}  // namespace vordb::sim::site_test
