@@ -64,6 +64,12 @@ cluster: ## Build and start three nodes, with their data in ./data/cluster
 	$(call build_server,vordb vordb-cli vordb-bench)
 	exec scripts/cluster.sh build/release/bin
 
+.PHONY: sites
+sites: ## Build and start three sites with network delay, with their data in ./data/sites
+	@scripts/install_deps.sh sites
+	$(call build_server,vordb vordb-cli vordb-bench)
+	exec scripts/sites.py run build/release/bin
+
 .PHONY: install
 install: ## Install vordb, vordb-cli and vordb-bench below PREFIX (default: /usr/local)
 	$(call build_server,vordb vordb-cli vordb-bench)

@@ -11,7 +11,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
 steps=(asan tsan fuzz disk headers analyze lto rocksdb proofs properties explore canary seeds histories many
-  mutants page backup redis redis_applications redis_soak console monitoring package containers compilers bench soak fresh)
+  mutants page backup redis redis_applications redis_soak sites console monitoring package containers compilers bench soak fresh)
 out=build/nightly
 
 limited() {
@@ -182,6 +182,8 @@ step_redis_applications() {
 }
 
 step_redis_soak() { build release vordb vordb-cli && system_test redis_soak test; }
+
+step_sites() { build release vordb vordb-cli vordb-bench && system_test sites test; }
 
 step_console() { build release vordb vordb-cli vordb-bench && system_test console browser; }
 
