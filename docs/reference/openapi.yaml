@@ -364,6 +364,11 @@ paths:
       tags: [monitoring]
       summary: Check that the node serves requests
       security: []
+      parameters:
+        - name: max_lag_seconds
+          in: query
+          description: Also fail if the node is further behind a reachable site.
+          schema: { type: integer, minimum: 0 }
       responses:
         "200": { $ref: "#/components/responses/Readiness" }
         "503": { $ref: "#/components/responses/Readiness" }
@@ -821,7 +826,8 @@ components:
   schemas:
     NodeState:
       type: string
-      enum: [running, leaving, starting, founding, joining, left, quarantined, disk_stalled, copy, displaced]
+      enum: [running, leaving, starting, founding, joining, left, quarantined, disk_stalled, copy, displaced,
+        site_incomplete, lagging]
     Severity: { type: string, enum: [ok, warning, critical] }
     ValueBody:
       type: object
@@ -851,11 +857,13 @@ components:
         consistency: { type: string, enum: [eventual, session, consistent, paranoid] }
     PlanBody:
       type: object
-      required: [change, node_id]
+      required: [change]
       properties:
         change: { type: string, enum: [join, leave, remove, replace, force] }
         node_id: { type: string }
         zone: { type: string }
+        site: { type: string, description: "The site of a joining node, or a whole site instead of node_id." }
+        keep: { type: array, items: { type: string }, description: "The survivors of a force." }
     JoinBody:
       type: object
       required: [seed_node]
@@ -865,12 +873,13 @@ components:
       type: object
       properties:
         node_id: { type: string, description: "The default is the node that receives the request." }
+        site: { type: string, description: "Instead of node_id: all members of this site." }
         accept_loss: { type: boolean, description: "Proceed even if requests will fail for lack of a quorum." }
     MemberBody:
       type: object
-      required: [node_id]
       properties:
-        node_id: { type: string }
+        node_id: { type: string, description: "Required unless site is given." }
+        site: { type: string, description: "Only for remove: all members of this site." }
         accept_loss: { type: boolean, description: "Proceed even if acknowledged writes may be lost." }
     ForceBody:
       type: object
@@ -878,6 +887,8 @@ components:
       properties:
         accept_loss: { type: boolean, description: "Must be true." }
         node_id: { type: string }
+        site: { type: string, description: "All members of this site survive." }
+        keep: { type: array, items: { type: string }, description: "The survivors. The default is only this node." }
     NewUserBody:
       type: object
       required: [name]
@@ -1016,6 +1027,7 @@ components:
         node_id: { type: string }
         ring_version: { type: integer, format: int64 }
         alone: { type: boolean }
+        site: { type: string }
         redis_port: { type: integer }
         insecure: { type: array, items: { type: string } }
     Health:
@@ -1034,6 +1046,16 @@ components:
         members: { type: array, items: { $ref: "#/components/schemas/MemberHealth" } }
         replicas: { type: array, items: { type: integer } }
         available_replicas: { type: array, items: { type: integer } }
+        site_links: { type: array, items: { $ref: "#/components/schemas/SiteLink" } }
+    SiteLink:
+      type: object
+      required: [site, from_site, reachable, lag_ms, round_trip_ms]
+      properties:
+        site: { type: string }
+        from_site: { type: string }
+        reachable: { type: boolean }
+        lag_ms: { type: integer, format: int64 }
+        round_trip_ms: { type: integer }
     Problem:
       type: object
       required: [severity, check, message, remedy, blocks_restart]
@@ -1050,6 +1072,7 @@ components:
       properties:
         node_id: { type: string }
         address: { type: string }
+        site: { type: string }
         zone: { type: string }
         state: { type: string, description: "A NodeState, unreachable or other_cluster." }
         partitions: { type: integer }
@@ -1074,6 +1097,7 @@ components:
         node_id: { type: string }
         address: { type: string }
         status: { type: string, enum: [joining, up, leaving, down] }
+        site: { type: string }
         zone: { type: string }
         partitions: { type: integer }
         connected: { type: boolean }
