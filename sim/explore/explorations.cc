@@ -79,6 +79,21 @@ Exploration lost_write() {
   return exploration;
 }
 
+// The only owner in a site is replaced, while a second site has a replica. If `is_lost`, the owner
+// fails, and its successor must get a write from the second site (S5).
+Exploration site_move(std::string_view name, std::string_view description, bool is_lost) {
+  Exploration exploration = single_owner_move(name, description, 1, is_lost ? 0 : 1, 1);
+  Model& model = exploration.model;
+  model.nodes = 4;
+  model.remote_nodes = 1;
+  if (is_lost) model.entries.insert(model.entries.begin(), {ConfigEntry::Kind::kRemoveLost, {}, 1});
+  exploration.deviation_kinds = {Step::Kind::kLose, Step::Kind::kIsolate};
+  exploration.isolation_groups = {0b1000};
+  exploration.writers = {is_lost ? 3u : 1u};
+  exploration.readers = {2};
+  return exploration;
+}
+
 // One of two owners is replaced, with one deviation: it is isolated, or (without reads) a node
 // crashes.
 Exploration one_of_two(std::string_view name, std::string_view description, uint8_t r,
@@ -210,6 +225,10 @@ std::vector<Exploration> move_explorations() {
                         "the only owner is replaced during a write, with one fault", 1, 0, 1),
       single_owner_move("move-one-read", "the only owner is replaced during a read, with one fault",
                         0, 1, 1),
+      site_move("site-move",
+                "the only owner in one of two sites is replaced during a write and a read", false),
+      site_move("site-lose-owner",
+                "the only owner in one of two sites is lost while the other site writes", true),
       one_of_two("move-two",
                  "one of two owners is replaced while a client writes with W=1 and reads", 2, 1),
       one_of_two("move-two-write", "one of two owners is replaced while a client writes with W=1",

@@ -29,8 +29,9 @@ struct Model {
   size_t writes = 8;                   // maximum numbers of writes, reads and restarts
   size_t reads = 12;
   size_t restarts = 0;
-  bool is_redis = false;   // the set is a Redis key, and has a home
-  bool is_canary = false;  // self-test: require up-to-date reads even if W + R <= N
+  size_t remote_nodes = 0;  // this many of the last nodes form a second site
+  bool is_redis = false;    // the set is a Redis key, and has a home
+  bool is_canary = false;   // self-test: require up-to-date reads even if W + R <= N
 
   // Whether reads must include all writes acknowledged before they started.
   bool has_strict_reads() const { return is_canary || is_redis || quorums_overlap(w, r, n); }

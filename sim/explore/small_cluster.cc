@@ -33,13 +33,13 @@ const Knobs kKnobs = eager_knobs();
 
 }  // namespace
 
-SmallCluster::SmallCluster(size_t nodes, uint64_t timeout_ms)
+SmallCluster::SmallCluster(size_t nodes, uint64_t timeout_ms, size_t remote_nodes)
     : TestCluster(kKnobs), timeout_ms_(timeout_ms) {
   std::vector<std::string> members;
   for (size_t i = 0; i < nodes; ++i) {
     members.push_back(name(i) + "=" + address_of(i));
   }
-  for (size_t i = 0; i < nodes; ++i) start_node(members, {});
+  for (size_t i = 0; i < nodes; ++i) start_node(members, {}, i + remote_nodes >= nodes);
   run(kBootstrapTicks);
   for (size_t i = 0; i < nodes; ++i) {
     VORDB_ASSERT(config_of(i).members.size() == nodes,
@@ -49,12 +49,14 @@ SmallCluster::SmallCluster(size_t nodes, uint64_t timeout_ms)
 
 void SmallCluster::add_node(size_t seed) { start_node({}, {address_of(seed)}); }
 
-void SmallCluster::start_node(std::vector<std::string> members, std::vector<std::string> seeds) {
+void SmallCluster::start_node(std::vector<std::string> members, std::vector<std::string> seeds,
+                              bool is_remote) {
   NodeOptions options = small_node_options();
   options.node_id = name(nodes());
   options.address = address_of(nodes());
   options.initial_members = std::move(members);
   options.seed_nodes = std::move(seeds);
+  if (is_remote) options.site = "remote";
   options.ring_size = 1;
   options.column_families = 1;
   options.cache_bytes = 0;  // cache contents would multiply the states
@@ -96,8 +98,10 @@ bool SmallCluster::are_owners_identical(const Configuration& configuration,
   const std::string begin = vnode::table_begin(placement, vnode::Table::kEntries);
   const std::string end = vnode::table_end(placement, vnode::Table::kEntries);
   const MemoryDisk::Records* first = nullptr;
-  for (const NodeNumber owner : configuration.owners(placement, 0)) {
-    if (!is_up(owner - 1)) continue;
+  for (NodeNumber owner = 1; owner <= nodes(); ++owner) {
+    if (!is_up(owner - 1) ||
+        !contains(configuration.owners(placement, configuration.site_of(owner)), owner))
+      continue;
     const MemoryDisk::Records& records = at(owner - 1).disk.records();
     if (!first) first = &records;
     constexpr Family kData = kMetaFamily + 1;

@@ -25,8 +25,9 @@ namespace vordb::sim::explore {
 
 class SmallCluster final : private TestCluster {
  public:
-  // Bootstraps a cluster of nodes 0 to `nodes` - 1. Requests time out after `timeout_ms`.
-  explicit SmallCluster(size_t nodes, uint64_t timeout_ms = 1000);
+  // Bootstraps a cluster of nodes 0 to `nodes` - 1. Requests time out after `timeout_ms`. The last
+  // `remote_nodes` form a second site.
+  explicit SmallCluster(size_t nodes, uint64_t timeout_ms = 1000, size_t remote_nodes = 0);
   // From now on, drops all membership messages except heartbeats. Node 0 must not own the
   // partition, because it receives the progress reports of partition moves.
   void use_external_config_log() { external_config_log_ = true; }
@@ -108,7 +109,8 @@ class SmallCluster final : private TestCluster {
 
   bool are_owners_identical(const Configuration& configuration, PlacementId placement) const;
   static std::pair<uint64_t, uint64_t> digest_of(const Node& node);
-  void start_node(std::vector<std::string> members, std::vector<std::string> seeds);
+  void start_node(std::vector<std::string> members, std::vector<std::string> seeds,
+                  bool is_remote = false);
   void receive(size_t node, NodeNumber member, const pb::PeerMessage& message);
 
   std::vector<Packet> packets_;

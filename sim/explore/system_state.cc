@@ -93,7 +93,8 @@ const char* name_of(Step::Kind kind) {
 
 SystemState::SystemState(const Model& model)
     : model_(&model),
-      cluster_(model.nodes, model.commands.empty() ? kRequestTimeoutMs : kAdminTimeoutMs),
+      cluster_(model.nodes, model.commands.empty() ? kRequestTimeoutMs : kAdminTimeoutMs,
+               model.remote_nodes),
       config_log_(initial_config_log(model, cluster_.config_of(0))),
       clients_(model.has_strict_reads(), model.is_redis),
       admin_workload_(model.commands) {
