@@ -200,7 +200,10 @@ struct KeyListReply {
   // key, which may be a deleted or expired one.
   std::string stopped_after = {};
   uint32_t skipped_keys = 0;  // the deleted and expired keys that were scanned
-  VORDB_FIELDS(KeyListReply, op, error, keys, more, node, stopped_after, skipped_keys)
+  // The owners in other sites whose writes of more than a few seconds ago the vnode may lack.
+  std::vector<NodeNumber> unsynced_owners = {};
+  VORDB_FIELDS(KeyListReply, op, error, keys, more, node, stopped_after, skipped_keys,
+               unsynced_owners)
 };
 
 // Coordinator -> vnode: send entries of one key and their causal dependencies (D3) to `targets`.

@@ -103,6 +103,9 @@ std::optional<ClientError> check_change(const Configuration& current, NodeNumber
             "that only it holds",
         member.status == MemberStatus::kLeaving
             ? "wait for it to leave, or set accept_loss (--accept-loss) if its handoff is stuck"
+        : !change.site.empty()
+            ? "use `vordb-cli cluster leave --site`, which hands off the data; if the site has "
+              "just failed, repeat the command"
             : "run `vordb-cli cluster leave` on it, which hands off its data; if it is faulty, "
               "stop it first");
   }
@@ -168,7 +171,8 @@ std::optional<ClientError> check_request(const ClusterChange& change, const Cont
     return ClientError{
         ErrorCode::kBadRequest, Outcome::kRejected,
         "this node is in site " + change.site + ", so it could not report the result",
-        "send the request to a member of another site"};
+        ctx.config().has_several_sites() ? "send the request to a member of another site"
+                                         : "the only site cannot leave; add another one first"};
   }
   // Members ignore such a node, so it cannot tell which of them are running.
   if (has_no_vnodes(ctx.service())) {
@@ -202,6 +206,16 @@ std::optional<ClientError> check_subjects(const ClusterChange& change,
     if (auto error = check_change(current, ctx.self(), change, *current.member(node), live))
       return error;
     if (change.kind == ClusterChange::Kind::kLeave) remove_member(current, node);
+  }
+  const std::vector<const Member*> staying = remaining_members(current);
+  const auto can_serve = [&](const Member* m) {
+    return LocalSite::of(ctx.config(), m->node).has_replicas;
+  };
+  if (change.kind == ClusterChange::Kind::kLeave && !staying.empty() &&
+      std::none_of(staying.begin(), staying.end(), can_serve)) {
+    return unsafe_change(
+        "no other site has a copy of all partitions yet, so none could serve requests",
+        "wait until `vordb-cli cluster handoff` shows no transfers");
   }
   return std::nullopt;
 }

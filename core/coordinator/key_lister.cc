@@ -41,6 +41,19 @@ void add_keys(ListingPart& part, KeyListReply&& reply) {
     part.keys.pop_back();
 }
 
+// A listing reads only this site's replicas, so it lacks the writes that have not arrived there.
+void add_other_sites(ListingState& listing, const std::vector<NodeNumber>& unsynced_owners,
+                     const Turn& turn) {
+  if (turn.site.is_only_site) return;
+  for (const Member& member : turn.configuration.members) {
+    if (member.status != MemberStatus::kRemoved &&
+        turn.configuration.site_of(member.node) != turn.site.id &&
+        (has_node(unsynced_owners, member.node) || turn.peers.is_suspected(member.node)) &&
+        !has_node(listing.missing_nodes, member.node))
+      listing.missing_nodes.push_back(member.node);
+  }
+}
+
 }  // namespace
 
 void KeyLister::list_keys(AdmittedRequest&& request) {
@@ -174,6 +187,7 @@ void KeyLister::merge_replica_reply(KeyListReply&& reply) {
   const OpId op = reply.op;
   if (!reply.error) {
     part.responders.push_back(node);
+    add_other_sites(*state_of(part.listing).listing, reply.unsynced_owners, turn);
     add_keys(part, std::move(reply));
   } else if (reply.error->code == ErrorCode::kBucketNotFound && node == turn.node) {
     // This node's own configuration lacks the bucket, so no other reply can help.

@@ -679,12 +679,9 @@ ShardStats Shard::stats(uint64_t now_ms) const {
   // Must follow the assignment of suspected_members, which it reads.
   s.vnodes.add_to(stats, *s.configuration, {now_ms, s.last_tick_us},
                   (s.ticks - s.last_config_tick) * kTickMs);
-  if (!s.site.is_only_site) {
-    // An idle peer sends a digest only every few sync intervals.
-    const uint64_t intervals = kDefaultKnobs.digest_resend_intervals + 2;
-    s.vnodes.add_silent_peers(stats, s.last_tick_us,
-                              intervals * s.options->sync_interval_ms * 1000);
-  }
+  if (!s.site.is_only_site)
+    s.vnodes.add_hidden_lag(stats, s.start_state, {now_ms, s.last_tick_us},
+                            s.options->sync_interval_ms);
   // The stable time stands still while the shard is idle, which is not lag.
   if (s.last_converged_ms != 0 && s.last_converged_ms <= now_ms)
     stats.stable_lag_ms = std::min(stats.stable_lag_ms, now_ms - s.last_converged_ms);

@@ -307,18 +307,29 @@ void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) c
   }
 }
 
-void VnodeSet::add_silent_peers(ShardStats& stats, uint64_t now_us, uint64_t max_silence_us) const {
+void VnodeSet::add_hidden_lag(ShardStats& stats, const StartupState& start_state,
+                              const Instant& now, uint64_t sync_interval_ms) const {
+  const auto raise = [&](NodeNumber peer, uint64_t lag_ms) {
+    stats.peers[peer].lag_ms = std::max(stats.peers[peer].lag_ms, lag_ms);
+  };
+  // The previous process ended at about the bound on its timestamps.
+  const uint64_t stopped_ms = start_state.hlc_upper_bound.ms();
+  const Configuration& at_start = *start_state.configuration;
   std::map<NodeNumber, uint64_t> last_arrivals_us;
   vnodes_.for_each([&](const vnode::Vnode& vnode) {
     if (!replicates(vnode) || !vnode.roles().is_owner) return;
-    for (const NodeNumber peer : vnode.roles().receivers) {
-      uint64_t& last_us = last_arrivals_us[peer];
-      last_us = std::max(last_us, vnode.state().peers.last_arrival_us(peer));
+    const vnode::PeerViewTable& peers = vnode.state().peers;
+    const bool was_stored = stopped_ms != 0 && vnode.state().status.created_epoch <= at_start.epoch;
+    for (const NodeNumber peer : vnode.roles().all_owners) {
+      if (contains(vnode.roles().owners, peer)) continue;
+      last_arrivals_us[peer] = std::max(last_arrivals_us[peer], peers.last_arrival_us(peer));
+      if (was_stored && at_start.is_member(peer) && !peers.has_ever_covered(peer))
+        raise(peer, now.wall_ms - std::min(now.wall_ms, stopped_ms));
     }
   });
   for (const auto& [peer, last_us] : last_arrivals_us) {
-    if (last_us == 0 || now_us <= last_us + max_silence_us) continue;
-    stats.peers[peer].lag_ms = std::max(stats.peers[peer].lag_ms, (now_us - last_us) / 1000);
+    if (last_us != 0 && vnode::is_silent(last_us, now.monotonic_us, sync_interval_ms))
+      raise(peer, (now.monotonic_us - last_us) / 1000);
   }
 }
 

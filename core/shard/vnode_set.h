@@ -77,9 +77,10 @@ class VnodeSet {
   // its peers is reported as `initial_lag_ms`.
   void add_to(ShardStats& stats, const Configuration& configuration, const Instant& now,
               uint64_t initial_lag_ms) const;
-  // Reports lag behind each peer from which no announcement has arrived for `max_silence_us`. A
-  // congested link drops them, and the vnodes then cannot know what they lack.
-  void add_silent_peers(ShardStats& stats, uint64_t now_us, uint64_t max_silence_us) const;
+  // Adds the lag behind other sites that announcements do not show: a congested link drops them,
+  // and a restart forgets which ones were covered.
+  void add_hidden_lag(ShardStats& stats, const StartupState& start_state, const Instant& now,
+                      uint64_t sync_interval_ms) const;
 
   // Shard-wide state that vnodes access through vnode::Turn.
   std::vector<PlacementId> unflushed_vnodes;  // the vnodes that have changes for flush()

@@ -42,6 +42,12 @@ bool is_disk_full(const pb::NodeReport& report) {
 
 bool is_serving(const MemberObservation& seen) { return seen.report && seen.report->is_serving(); }
 
+// Such a site can still serve the other buckets, and other sites can serve this one.
+bool is_site_too_small(const Configuration& configuration, SiteId site, const Bucket& bucket) {
+  return configuration.has_several_sites() &&
+         configuration.site_members(site).size() < size_t(highest_quorum(bucket.config));
+}
+
 class HealthEvaluator {
  public:
   explicit HealthEvaluator(const HealthInput& input)
@@ -189,7 +195,7 @@ class HealthEvaluator {
     warn("replicas", "",
          fmt::format("{} of {} partitions have an unavailable replica.", degraded,
                      health_.partitions.size()),
-         "Start or replace the missing members. All quorums can still be met.");
+         "Start or replace any missing members. All quorums can still be met.");
   }
 
   void check_member(const MemberHealth& health) {
@@ -348,6 +354,7 @@ class HealthEvaluator {
   void check_sites() {
     if (!configuration_.has_several_sites()) return;
     list_site_links();
+    check_site_sizes();
     for (const SiteLinkHealth& link : health_.site_links) {
       if (!link.from.is_reachable) {
         warn("replicas", "",
@@ -373,6 +380,20 @@ class HealthEvaluator {
                       configuration_.sites[site]),
           "Use three sites of similar size, or be ready to recover with `vordb-cli cluster force`; "
           "see docs/operations/sites.md.");
+    }
+  }
+
+  void check_site_sizes() {
+    for (SiteId site = 0; site < configuration_.sites.size(); ++site) {
+      std::vector<std::string> names;
+      for (const auto& [id, bucket] : configuration_.buckets) {
+        if (is_site_too_small(configuration_, site, bucket)) names.push_back(bucket.config.name);
+      }
+      if (names.empty() || configuration_.site_members(site).empty()) continue;
+      warn("replicas", "",
+           fmt::format("Site {} has too few members for the quorums of {}.",
+                       configuration_.sites[site], abbreviated_list(names)),
+           "If its clients use these buckets, add members there, or use lower quorums.");
     }
   }
 
@@ -521,6 +542,7 @@ uint32_t count_unavailable_partitions(const Configuration& configuration, SiteId
   };
   std::map<uint8_t, Demand> demands;
   for (const auto& [id, bucket] : configuration.buckets) {
+    if (is_site_too_small(configuration, site, bucket)) continue;
     ptrdiff_t& quorum = demands[bucket.config.replication_n].quorum;
     quorum = std::max<ptrdiff_t>(quorum, highest_quorum(bucket.config));
   }
@@ -541,7 +563,8 @@ uint32_t count_unavailable_partitions(const Configuration& configuration, SiteId
   }
   for (const auto& [id, bucket] : configuration.buckets) {
     const Demand& demand = demands[bucket.config.replication_n];
-    if (buckets && demand.fewest_available < highest_quorum(bucket.config))
+    if (buckets && !is_site_too_small(configuration, site, bucket) &&
+        demand.fewest_available < highest_quorum(bucket.config))
       buckets->push_back(bucket.config.name);
   }
   return unavailable;

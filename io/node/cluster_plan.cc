@@ -93,9 +93,9 @@ std::vector<std::string> describe_losses(const Configuration& configuration,
     if (configuration.has_other_members(nodes[0]))
       losses.push_back(fmt::format("Writes that have not reached {} are lost.", name));
     if (const uint32_t missing = count_missing_partitions(configuration, nodes))
-      losses.push_back(
-          fmt::format("Keys in {} of {} partitions are lost, because they have no replica on {}.",
-                      missing, configuration.ring_size, name));
+      losses.push_back(fmt::format(
+          "Keys in up to {} of {} partitions are lost, because they have no owner among {}.",
+          missing, configuration.ring_size, name));
   } else if (request.change != Kind::kLeave) {
     losses.push_back(
         fmt::format("Writes that have reached only {}{} are lost, even if they were acknowledged.",
@@ -103,7 +103,7 @@ std::vector<std::string> describe_losses(const Configuration& configuration,
                     : request.node_id.empty()     ? ""
                                                   : "the member ",
                     name));
-    if (plan.needs_accept_loss)
+    if (plan.needs_accept_loss && !request.node_id.empty())
       losses.emplace_back(
           "So few replicas remain that writes acknowledged by a quorum may be lost too.");
   }

@@ -56,7 +56,8 @@ std::vector<std::string> trailer_warnings(const pb::DumpTrailer& trailer) {
   std::vector<std::string> warnings;
   for (const std::string& node : trailer.missing_replicas())
     warnings.push_back(node +
-                       " did not respond during part of the dump. Writes stored only on that node "
+                       " did not respond during part of the dump, or is in another site whose "
+                       "writes were overdue. Writes stored only on that node "
                        "may be missing from the dump, and keys that it deleted may be present");
   for (const std::string& bucket : trailer.deleted_buckets())
     warnings.push_back(

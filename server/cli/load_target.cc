@@ -192,6 +192,23 @@ void LoadTarget::check_buckets(const std::vector<BucketLoad>& loads, const std::
                        "Free some disk space.");
 }
 
+// Keys that have not arrived from another site would not be listed, and would appear later.
+void LoadTarget::check_other_sites(const std::vector<BucketLoad>& loads,
+                                   const pb::BucketConfig& probed) {
+  const auto emptied = std::ranges::find_if(loads, [&](const BucketLoad& load) {
+    return options_.replace && retained_bucket(load.config) && !is_redis(load.config);
+  });
+  if (emptied == loads.end()) return;
+  const pb::Response page = client_.list_keys(probed, "", 1);
+  if (page.missing_replicas().empty()) return;
+  throw CommandError(kCliRejected, "UNAVAILABLE",
+                     fmt::format("deleting the keys of the bucket {} needs every member, but these "
+                                 "members do not respond, or their writes are overdue: {}",
+                                 emptied->config.name(), fmt::join(page.missing_replicas(), ", ")),
+                     "Start or replace them, and wait until `vordb-cli check` shows no lag. "
+                     "Nothing has been deleted.");
+}
+
 void LoadTarget::check_replicas(const std::vector<BucketLoad>& loads) {
   const pb::BucketConfig* probed = nullptr;
   for (const auto& [name, bucket] : existing_) {
@@ -200,10 +217,11 @@ void LoadTarget::check_replicas(const std::vector<BucketLoad>& loads) {
       probed = &bucket;
   }
   const int64_t members = client_.initial_buckets().member_count();
-  if (!probed || members == 1) return;
-  const std::set<std::string> missing = client_.unreachable_members(*probed);
+  if (!probed) return;
+  const std::set<std::string> missing =
+      members == 1 ? std::set<std::string>() : client_.unreachable_members(*probed);
   const int64_t missing_count = std::ssize(missing);
-  if (missing.empty()) return;
+  if (missing.empty()) return check_other_sites(loads, *probed);
   const auto fail = [&](const std::string& need) {
     throw CommandError(
         kCliRejected, "UNAVAILABLE",

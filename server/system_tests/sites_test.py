@@ -56,6 +56,7 @@ class SitesTest(SystemTest):
     def test_isolated_sites_serve_with_quorums_and_merge_afterwards(self):
         east, west = self.start_sites(3)
         self.assertLess(statistics.median(self.put(west[0], f"/bucket/strict/{i}") for i in range(50)), ROUND_TRIP_MS / 2)
+        east[0].cli("dump", "-o", complete := self.directory / "complete")
         self.wan.isolated = {"west"}
         for node in east + west:
             self.put(node, f"/bucket/strict/{node.name}")
@@ -64,6 +65,8 @@ class SitesTest(SystemTest):
         self.assertGreater(east[0].metric("vordb_site_lag_seconds"), 1)
         self.assertIn("has not heard from site west", east[0].cli("check", status=None))
         self.assertEqual(west[0].request("GET", "/readyz?max_lag_seconds=1").status, 200)
+        self.assertIn("west1", east[0].cli("dump", "-o", self.directory / "partial", status=7))
+        self.assertIn("Nothing has been deleted", east[0].cli("load", complete, "--replace", "--yes", status=3))
         self.wan.isolated = set()
         for node in east + west:
             wait_until("the sets are merged", lambda: len(node.request("GET", "/set/s").json()["members"]) == 6)
@@ -94,6 +97,7 @@ class SitesTest(SystemTest):
         wait_until("west has the bucket", lambda: west[0].request("GET", "/buckets/strict").status == 200)
         self.assertIn("site west has 1", west[0].request("PUT", "/bucket/strict/k", {"value": "v"}).text)
         self.put(west[0], "/kv/k")
+        self.assertTrue(east[0].request("GET", "/admin/health").json()["status"] != "critical")
         east[0].cli("cluster", "leave", "--site", "west", "--yes")
         self.assertEqual(east[0].request("GET", "/kv/k").status, 200)
 

@@ -213,6 +213,14 @@ TEST_CASE("S5: a site that leaves hands over the writes that only it has") {
   CHECK(c.present_keys(0) == kKeys);
 }
 
+TEST_CASE("S5: the only complete site cannot leave") {
+  Sites c("aa");
+  c.write_keys(0);
+  c.drop_wan_data();
+  c.add('b');
+  CHECK(c.change(2, {.kind = Kind::kLeave, .site = "a"}).starts_with("no other site has a copy"));
+}
+
 TEST_CASE("S6: a new idempotency owner does not wait for an unreachable site") {
   Sites c("aaaab");
   c.write_keys(0);
@@ -279,6 +287,35 @@ TEST_CASE("S10: lag is reported while only membership messages arrive, and not w
   c.write_keys(0);
   c.run_for(20'000);
   CHECK(lag_ms() >= 20'000);
+}
+
+TEST_CASE("S10: the lag of a restarted node includes the time for which it was down") {
+  Sites c("ab");
+  c.stop(1);
+  c.write_keys(0);
+  c.run_for(60'000);
+  c.drop_wan_data();
+  REQUIRE(c.restart(1).ok());
+  for (int second = 0; second < 5; ++second) {
+    c.run_for(1'000);
+    CHECK(c.shard(1).stats(c.now_ms()).peers[1].lag_ms > 55'000);
+  }
+  c.heal();
+  CHECK(c.shard(1).stats(c.now_ms()).peers[1].lag_ms == 0);
+}
+
+TEST_CASE("S10: a listing on all replicas names the remote owners whose writes are overdue") {
+  Sites c("ab");
+  ClientRequest list = make_request(Operation::kListKeys, "", "__default_lww__");
+  list.all_replicas = true;
+  CHECK(c.run(1, list).missing_replicas.empty());
+  SUBCASE("the site is unreachable") { c.cut_wan(); }
+  SUBCASE("the site lags") { c.drop_wan_data(); }
+  c.write_keys(0);
+  c.run_for(8'000);
+  CHECK(c.run(1, list).missing_replicas == std::vector<std::string>{"n1"});
+  c.heal();
+  CHECK(c.run(1, list).missing_replicas.empty());
 }
 
 TEST_CASE("S11: a minority site restarts and serves while the majority is unreachable") {

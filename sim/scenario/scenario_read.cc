@@ -5,6 +5,7 @@
 #include <limits>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "core/base/assert.h"
 
@@ -273,6 +274,14 @@ absl::Status check_site_names(const Json& json) {
     if (!is_link_end && !pointer.ends_with("/site")) continue;
     if (std::find(names.begin(), names.end(), name) == names.end())
       return absl::InvalidArgumentError(pointer + ": " + name.dump() + " is not in /sites/names");
+  }
+  std::set<std::set<std::string>> pairs;
+  for (const Json& link : child_of(child_of(json, "sites"), "links")) {
+    if (link["from"] == link["to"] ||
+        !pairs.insert({link["from"].get<std::string>(), link["to"].get<std::string>()}).second)
+      return absl::InvalidArgumentError(
+          "/sites/links: " + link.dump() +
+          " must join two different sites that no earlier link joins");
   }
   return absl::OkStatus();
 }

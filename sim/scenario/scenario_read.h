@@ -10,7 +10,8 @@ namespace vordb::sim {
 // Fills in every field except `text`.
 Scenario read_scenario(const nlohmann::json& json);
 
-// Returns InvalidArgument if a setting of that document refers to a site that it does not define.
+// Returns InvalidArgument if a setting of that document refers to a site that it does not define,
+// or if a link is repeated.
 absl::Status check_site_names(const nlohmann::json& json);
 
 }  // namespace vordb::sim

@@ -752,6 +752,17 @@ constexpr uint64_t kCheckEveryUs = 250'000;
 constexpr uint64_t kMaxFormFaultsUs = 8'000'000;
 constexpr uint64_t kMaxPhaseUs = 60'000'000;  // the time limit of a phase without faults
 
+// An upper bound on the time that the reads of the audit spend between sites.
+uint64_t audit_network_time_us(const Scenario& scenario) {
+  uint64_t round_trip_ms = 0;
+  for (const WanLink& link : scenario.sites.links)
+    round_trip_ms = std::max(round_trip_ms, link.round_trip_ms);
+  uint64_t reads = 0;
+  for (const WorkloadBucket& bucket : scenario.workload.buckets) reads += bucket.keys;
+  return reads * (scenario.nodes.count + scenario.nodes.spare_count) * round_trip_ms * 2000 /
+         scenario.workload.clients;
+}
+
 const char* name_of(int phase) {
   static constexpr const char* kNames[] = {"bootstrap", "setup",  "load",  "recover",
                                            "permanent", "settle", "audit", "done"};
@@ -970,6 +981,7 @@ void World::advance_phase() {
     }
     case Phase::kAudit:
       if (are_clients_done()) phase_ = Phase::kDone;
+      limit_us += audit_network_time_us(scenario_);
       reason = "clients are waiting for responses";
       break;
     case Phase::kDone:

@@ -45,9 +45,10 @@ bool reaches_majority(const Context& ctx) {
 bool notify_former_member(const pb::PeerMessage& message, Context& ctx) {
   const std::vector<uint64_t>& former = ctx.config().former_clusters;
   const Member* sender = ctx.config().member(message.from_node());
-  if (!sender || sender->status != MemberStatus::kRemoved ||
-      std::find(former.begin(), former.end(), message.cluster()) == former.end())
+  if (!sender || std::find(former.begin(), former.end(), message.cluster()) == former.end())
     return false;
+  // A survivor that has yet to install the result is no outsider either.
+  if (sender->status != MemberStatus::kRemoved) return true;
   const pb::ClusterMessage& received = message.cluster_message();
   if (!received.has_handshake()) return true;  // these are sent to all unresponsive members
   pb::ClusterMessage body;

@@ -1,4 +1,5 @@
 #include "core/vnode/peers/peer_view_table.h"
+#include "core/env/shard_knobs.h"
 
 #include <algorithm>
 #include <utility>
@@ -28,7 +29,13 @@ uint64_t PeerViewTable::lag_us(NodeNumber node, uint64_t now_us) const {
   const Arrivals& arrivals = it->second.arrivals;
   return now_us < arrivals.lagging_since_us + kMinLagUs
              ? 0
-             : now_us - std::min(now_us, arrivals.covered_us);
+             : now_us - std::min(now_us, arrivals.covered_us != 0 ? arrivals.covered_us
+                                                                  : arrivals.lagging_since_us);
+}
+
+bool PeerViewTable::has_ever_covered(NodeNumber node) const {
+  const auto it = views_.find(node);
+  return it != views_.end() && (!it->second.is_lagging || it->second.arrivals.covered_us != 0);
 }
 
 uint64_t PeerViewTable::last_arrival_us(NodeNumber node) const {
@@ -53,7 +60,7 @@ bool PeerViewTable::update(const PeerView& view, const crdt::VnodeClock& durable
   }
   if (!peer.is_lagging) {
     peer.arrivals.lagging_since_us = now_us;
-    peer.arrivals.covered_us = peer.arrivals.latest_us != 0 ? peer.arrivals.latest_us : now_us;
+    peer.arrivals.covered_us = peer.arrivals.latest_us;
   }
   lagging_count_ = lagging_count_ + is_lagging - peer.is_lagging;
   peer.is_lagging = is_lagging;
@@ -138,6 +145,11 @@ std::optional<std::vector<const PeerView*>> PeerViewTable::agreeing(
     views.push_back(view);
   }
   return views;
+}
+
+bool is_silent(uint64_t last_arrival_us, uint64_t now_us, uint64_t sync_interval_ms) {
+  return now_us >
+         last_arrival_us + (ShardKnobs().digest_resend_intervals + 2) * sync_interval_ms * 1000;
 }
 
 }  // namespace vordb::vnode

@@ -49,6 +49,8 @@ class PeerViewTable {
   // The age of the peer's latest covered announcement. Returns 0 unless later ones have been
   // uncovered for a second, since mutations in flight are no lag.
   uint64_t lag_us(NodeNumber node, uint64_t now_us) const;
+  // Whether any announcement of the peer has been covered since this vnode started.
+  bool has_ever_covered(NodeNumber node) const;
   // When the latest announcement or heartbeat of the peer arrived; 0 if none has.
   uint64_t last_arrival_us(NodeNumber node) const;
   // Raises the timestamps and epoch of the stored announcement of `node`, which must exist.
@@ -90,7 +92,7 @@ class PeerViewTable {
   struct Arrivals {
     uint64_t latest_us = 0;
     uint64_t awaited_us = 0;
-    uint64_t covered_us = 0;
+    uint64_t covered_us = 0;  // 0: no announcement has been covered yet
     uint64_t lagging_since_us = 0;
     void add_to(Fingerprint&) const {}
     bool operator==(const Arrivals&) const = default;
@@ -114,5 +116,9 @@ class PeerViewTable {
   uint32_t lagging_count_ = 0;
   VORDB_FIELDS(PeerViewTable, views_, lagging_count_)
 };
+
+// Whether a peer has been silent for longer than an idle one, which still sends a digest every few
+// sync intervals.
+bool is_silent(uint64_t last_arrival_us, uint64_t now_us, uint64_t sync_interval_ms);
 
 }  // namespace vordb::vnode

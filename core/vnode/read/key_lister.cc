@@ -46,9 +46,26 @@ void KeyLister::begin(KeyList list) {
   scan(std::move(task), /*read_result=*/nullptr);
 }
 
+namespace {
+
+std::vector<NodeNumber> unsynced_owners(const SharedState& vnode, const Turn& turn) {
+  const uint64_t now_us = turn.env.clock.now().monotonic_us;
+  std::vector<NodeNumber> nodes;
+  for (const NodeNumber node : vnode.roles.all_owners) {
+    if (turn.configuration.site_of(node) == vnode.roles.site) continue;
+    if (!vnode.peers.has_ever_covered(node) || vnode.peers.lag_us(node, now_us) != 0 ||
+        is_silent(vnode.peers.last_arrival_us(node), now_us, turn.options.sync_interval_ms))
+      nodes.push_back(node);
+  }
+  return nodes;
+}
+
+}  // namespace
+
 void KeyLister::scan(ListTask task, ReadResult* read_result) {
   KeyListReply reply;
   reply.op = task.list.op;
+  reply.unsynced_owners = unsynced_owners(vnode, turn);
   const Bucket* bucket = turn.configuration.bucket(task.list.bucket);
   const types::DataType& type = type_of(bucket);
   for (;;) {
