@@ -14,7 +14,7 @@ UNITS = ["type/string", "type/incr", "type/hash", "type/set", "expire", "keyspac
          "scripting", "pubsub"]
 EXCLUDED_TAGS = ["needs:repl", "needs:debug", "needs:save", "needs:reset", "needs:config-maxmemory",
                  "needs:config-resetstat", "needs:pfdebug", "slow"]
-MINIMUM_PASSED = 285
+MINIMUM_PASSED = 380
 NPM_PACKAGES = ["redis@6", "ioredis@6", "express@5", "express-session@1", "connect-redis@9"]
 
 
