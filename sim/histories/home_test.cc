@@ -4,6 +4,7 @@
 #include <string>
 
 #include "core/cluster/config/configuration.h"
+#include "core/cluster/config/ring.h"
 #include "core/types/redis/commands/program.h"
 #include "core/types/redis/testing/redis_test_support.h"
 #include "proto/peer.pb.h"
@@ -55,6 +56,23 @@ struct Cluster {
   auto stop(size_t node) {
     harness.change_cluster(node, {ClusterChange::Kind::kStop, node, ""});
     return [this, node] { return harness.change_replies.contains(node); };
+  }
+  void withhold_configurations(size_t node) {
+    harness.link_filter = [node](size_t, size_t to, const pb::PeerMessage& m) {
+      return to == node && m.has_cluster_message() && !m.cluster_message().has_heartbeat();
+    };
+  }
+  // Returns the latest message that `from` has sent to `to` and that satisfies `predicate`.
+  template <typename Predicate>
+  pb::PeerMessage last_message(size_t from, size_t to, Predicate predicate) {
+    pb::PeerMessage message;
+    for (auto sent = harness.sent_messages.rbegin(); sent != harness.sent_messages.rend(); ++sent) {
+      if (sent->from == from && sent->to == to && message.ParseFromString(sent->bytes) &&
+          predicate(message))
+        return message;
+    }
+    FAIL("no such message was sent");
+    return message;
   }
   // Stops a node as its process would, and requires that this counts as planned.
   void stop_and_exit(size_t node) {
@@ -130,6 +148,68 @@ TEST_CASE_FIXTURE(Cluster, "H2: a home fetches the writes from the other side of
   CHECK(run(a, "GET k") == "$1\r\n1\r\n");
 }
 
+TEST_CASE_FIXTURE(Cluster, "H2: a new home waits until the old one knows of the change") {
+  stop_and_exit(a);
+  const size_t old_home = home(b);
+  withhold_configurations(old_home);
+  REQUIRE(harness.restart(a).ok());
+  for (int i = 0; i < 200 && (home(a) != a ||
+                              harness.shard(a).configuration()->is_stopping(harness.number(a)));
+       ++i)
+    harness.run_for(kTickMs);
+  REQUIRE(home(a) == a);
+  REQUIRE(home(old_home) == old_home);
+  harness.run_for(kTickMs);
+  harness.drop_data_from(old_home);
+  CHECK(run(old_home, "SET k 1 NX") == "+OK\r\n");
+  const ClientId second = harness.submit(a, redis_request("SET k 2 NX"));
+  harness.run_for(kTickMs);
+  harness.link_filter = nullptr;
+  harness.drop_filter = nullptr;
+  CHECK(await(second) == kNull);
+}
+
+TEST_CASE_FIXTURE(Cluster, "H2: the response to a probe includes a mutation that is not durable") {
+  const pb::PeerMessage probe = last_message(a, b, [&](const pb::PeerMessage& m) {
+    return m.has_home_probe() && m.partition() == placement.partition;
+  });
+  const auto reported_clock = [&] {
+    harness.inject(b, probe);
+    harness.settle();
+    const pb::PeerMessage response =
+        last_message(b, a, [](const pb::PeerMessage& m) { return m.has_home_status(); });
+    std::string clock;
+    for (const pb::ReplicaClock& replica : response.home_status().clock())
+      clock += replica.SerializeAsString();
+    return clock;
+  };
+  ClientRequest put;
+  put.operation = Operation::kPut;
+  do {
+    put.key += "x";
+  } while (cluster::partition_of(cluster::ring_hash(kDefaultLww, put.key), 8) !=
+           placement.partition);
+  const std::string before = reported_clock();
+  harness.submit(b, put, placement.partition % ClusterHarness::kShards);
+  CHECK(reported_clock() != before);
+}
+
+TEST_CASE_FIXTURE(Cluster, "H2: a home that is named again waits for a new barrier") {
+  CHECK(run(a, "SET k 1") == "+OK\r\n");
+  // As if `a` had missed a configuration with another home.
+  Configuration next = successor(*harness.shard(a).configuration());
+  Partition& partition = next.partitions[placement.partition];
+  partition.partition_version = partition.sites[0].homes.at(0).epoch = next.epoch;
+  pb::PeerMessage update = last_message(
+      b, a, [](const pb::PeerMessage& m) { return m.cluster_message().has_heartbeat(); });
+  to_pb(next, update.mutable_cluster_message()->mutable_config_update()->mutable_configuration());
+  harness.drop_filter = [](const pb::PeerMessage& m) { return m.has_home_status(); };
+  harness.inject(a, update);
+  harness.settle();
+  REQUIRE(harness.shard(a).configuration()->epoch == next.epoch);
+  CHECK_FALSE(harness.execute(a, redis_request("INCR k")));
+}
+
 TEST_CASE_FIXTURE(Cluster, "H3: a slow home is awaited, and an unanswered write is not resent") {
   harness.drop_data_from(a);
   CHECK(run(a, "SET k 1") == "+OK\r\n");
@@ -174,12 +254,14 @@ TEST_CASE_FIXTURE(Cluster, "H5: a stopping home stays until its successor has it
 }
 
 TEST_CASE_FIXTURE(Cluster, "H5: a stopping node stays until all members use the new homes") {
-  harness.link_filter = [&](size_t, size_t to, const pb::PeerMessage& m) {
-    return to == c && m.has_cluster_message() && !m.cluster_message().has_heartbeat();
-  };
+  SUBCASE("a member lacks the configuration") { withhold_configurations(c); }
+  SUBCASE("a member has not confirmed it") {
+    harness.link_filter = [&](size_t from, size_t to, const pb::PeerMessage& m) {
+      return from == c && to == a && m.cluster_message().has_heartbeat();
+    };
+  }
   const auto may_exit = stop(a);
   harness.run_for(1'000);
-  CHECK(home(c) == a);
   CHECK_FALSE(may_exit());
   harness.link_filter = nullptr;
   harness.run_for(1'500);

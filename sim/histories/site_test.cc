@@ -391,18 +391,25 @@ TEST_CASE("F2: an interrupted recovery can be repeated through any survivor") {
 
 TEST_CASE("F3: a survivor with only part of a snapshot starts that partition anew") {
   Sites c("aaa");
-  for (int round = 0; round < 2; ++round) c.write_keys(0);
+  c.write_keys(0);
   c.run_for(10'000);
-  c.drop_wan_data();
+  c.link_filter = [](size_t, size_t to, const pb::PeerMessage& m) {
+    return to >= 3 && carries_data(m) && !m.has_delta();
+  };
   c.add('b');
   c.add('b');
   c.run_for(10'000);
+  REQUIRE(c.count(0, Operation::kCounterIncrement, ClientReply::Kind::kOk) == kKeys);
   c.destroy('a');
   CHECK(c.force(3, "b", false).find("8 of 8 partitions") != std::string::npos);
   CHECK(c.force(3, "b") == "");
-  c.run_for(30'000);
+  c.heal();
   c.write_keys(3);
-  CHECK(c.present_keys(4) == kKeys);
+  c.run_for(10'000);
+  // Only a complete replica can send a snapshot.
+  c.add('c');
+  c.run_for(30'000);
+  for (const size_t node : {4, 5}) CHECK(c.present_keys(node) == kKeys);
 }
 
 TEST_CASE("F4: the lost majority stops acknowledging writes when it returns") {
