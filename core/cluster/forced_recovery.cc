@@ -74,7 +74,7 @@ std::optional<pb::ForceReport> execute_force_request(const pb::ForceRequest& req
 
 }  // namespace
 
-void ForcedRecovery::begin(const ClusterChange& change, std::vector<NodeNumber> survivors,
+void ForcedRecovery::begin(const ClusterChange& change, const std::vector<NodeNumber>& survivors,
                            Context& ctx) {
   if (command_) {
     const ClientError busy{ErrorCode::kUnavailable, Outcome::kRejected,

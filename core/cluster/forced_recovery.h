@@ -32,7 +32,7 @@ namespace vordb::cluster {
 class ForcedRecovery {
  public:
   // Starts the command. `survivors` are members, and include this node.
-  void begin(const ClusterChange& change, std::vector<NodeNumber> survivors, Context& ctx);
+  void begin(const ClusterChange& change, const std::vector<NodeNumber>& survivors, Context& ctx);
   // Repeats unanswered requests, and ends a command that has timed out. `shards` holds the latest
   // report of each shard.
   void tick(std::span<const ShardReport> shards, Context& ctx);

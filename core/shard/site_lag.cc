@@ -8,7 +8,7 @@ std::vector<SiteLag> site_lags(const Configuration& configuration, NodeNumber se
                                const ShardStats& first,
                                const std::map<NodeNumber, PeerStats>& peers) {
   std::vector<SiteLag> lags;
-  for (SiteId site = 0; site < configuration.sites.size(); ++site) {
+  for (SiteId site = 0; site < SiteId(configuration.sites.size()); ++site) {
     if (site == configuration.site_of(self)) continue;
     SiteLag lag{configuration.sites[site]};
     uint64_t silence_ms = UINT64_MAX;

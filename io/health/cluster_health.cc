@@ -158,7 +158,7 @@ class HealthEvaluator {
   // A site without any available member may be serving its own clients, and is checked separately.
   void check_quorums() {
     const size_t problems = health_.problems.size();
-    for (SiteId site = 0; site < configuration_.sites.size(); ++site) {
+    for (SiteId site = 0; site < SiteId(configuration_.sites.size()); ++site) {
       const std::vector<NodeNumber> members = configuration_.site_members(site);
       if (!members.empty() &&
           (!configuration_.has_several_sites() ||
@@ -370,7 +370,7 @@ class HealthEvaluator {
              "If the lag grows, the link carries less than the write rate. Also check the clocks.");
       }
     }
-    for (SiteId site = 0; site < configuration_.sites.size(); ++site) {
+    for (SiteId site = 0; site < SiteId(configuration_.sites.size()); ++site) {
       if (!cluster::has_acceptor_majority(configuration_, configuration_.site_members(site)))
         continue;
       warn(
@@ -384,7 +384,7 @@ class HealthEvaluator {
   }
 
   void check_site_sizes() {
-    for (SiteId site = 0; site < configuration_.sites.size(); ++site) {
+    for (SiteId site = 0; site < SiteId(configuration_.sites.size()); ++site) {
       std::vector<std::string> names;
       for (const auto& [id, bucket] : configuration_.buckets) {
         if (is_site_too_small(configuration_, site, bucket)) names.push_back(bucket.config.name);

@@ -151,7 +151,7 @@ std::string why_not_converged(const std::vector<const SimNode*>& nodes,
       const PlacementId id{n, uint16_t(p)};
       std::map<const SimNode*, bool> owns;
       std::vector<NodeNumber> owners;
-      for (SiteId site = 0; site < configuration.sites.size(); ++site) {
+      for (SiteId site = 0; site < SiteId(configuration.sites.size()); ++site) {
         for (const NodeNumber owner : configuration.owners(id, site)) owners.push_back(owner);
       }
       for (const NodeNumber owner : owners) {

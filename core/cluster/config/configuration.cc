@@ -282,7 +282,7 @@ Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
   for (int number = 0; number < redis::kDatabaseCount; ++number)
     reserve_database(initial, kFirstDatabaseId + BucketId(number), redis::database_name(number));
   initial.partitions.assign(ring_size, Partition{kFirstEpoch});
-  for (SiteId site = 0; site < initial.sites.size(); ++site) {
+  for (SiteId site = 0; site < SiteId(initial.sites.size()); ++site) {
     const cluster::OwnerLists owners =
         cluster::assign_owners(cluster::OwnerLists(ring_size), cluster::ring_members(initial, site),
                                cluster::replication_in_use(initial));
@@ -480,7 +480,7 @@ bool is_valid_partition(const Configuration& configuration, const Partition& par
       partition.sites.size() != configuration.sites.size())
     return false;
   bool has_owners = false;
-  for (SiteId site = 0; site < partition.sites.size(); ++site) {
+  for (SiteId site = 0; site < SiteId(partition.sites.size()); ++site) {
     if (!has_valid_owners(configuration, partition, site)) return false;
     has_owners |= !partition.sites[site].target().empty();
   }

@@ -56,7 +56,7 @@ void update_homes(const Configuration& current, Configuration& next,
     const bool has_database = next.has_database(n);
     for (uint32_t p = 0; p < next.partitions.size(); ++p) {
       const PlacementId placement{n, uint16_t(p)};
-      for (SiteId site = 0; site < next.sites.size(); ++site) {
+      for (SiteId site = 0; site < SiteId(next.sites.size()); ++site) {
         SitePartition& local = next.partitions[p].sites[site];
         if (!has_database && !local.recorded_home(n)) continue;
         const Home home = next.home(placement, site);

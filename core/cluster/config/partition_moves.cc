@@ -148,7 +148,7 @@ void rebalance(Configuration& next, SiteId site) {
 
 void delete_empty_sites(Configuration& next) {
   std::vector<SiteId> empty, staying;
-  for (SiteId site = 0; site < next.sites.size(); ++site)
+  for (SiteId site = 0; site < SiteId(next.sites.size()); ++site)
     (ring_members(next, site).empty() ? empty : staying).push_back(site);
   const auto is_member = [&](NodeNumber node) { return next.is_member(node); };
   for (const SiteId site : empty) {
@@ -172,7 +172,8 @@ void delete_empty_sites(Configuration& next) {
 }
 
 void extend_owner_lists(Configuration& next, size_t previous_n) {
-  for (SiteId site = 0; site < next.sites.size(); ++site) extend_site_lists(next, site, previous_n);
+  for (SiteId site = 0; site < SiteId(next.sites.size()); ++site)
+    extend_site_lists(next, site, previous_n);
 }
 
 void cut_over(Configuration& next, uint16_t partition, SiteId site) {

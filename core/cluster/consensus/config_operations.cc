@@ -44,7 +44,7 @@ absl::Status check_address_is_free(const std::string& address, const Configurati
 // Gives the site an ID unless it has one. Returns false if there are too many sites.
 bool add_site(Configuration& next, const std::string& name) {
   if (next.site_named(name) != kMaxSites) return true;
-  for (SiteId site = 0; site < next.sites.size(); ++site) {
+  for (SiteId site = 0; site < SiteId(next.sites.size()); ++site) {
     const auto has_no_owners = [&](const Partition& p) { return p.sites[site].target().empty(); };
     if (!next.site_members(site).empty() ||
         !std::all_of(next.partitions.begin(), next.partitions.end(), has_no_owners))
@@ -134,7 +134,7 @@ Result confirm(NodeNumber node, uint64_t nonce, const Configuration& current) {
 }
 
 bool has_ring_members(const Configuration& configuration) {
-  for (SiteId site = 0; site < configuration.sites.size(); ++site) {
+  for (SiteId site = 0; site < SiteId(configuration.sites.size()); ++site) {
     if (!ring_members(configuration, site).empty()) return true;
   }
   return false;
@@ -397,7 +397,7 @@ void update_idempotency_owners(const Configuration& current, Configuration& next
   for (uint32_t p = 0; p < next.ring_size; ++p) {
     const PlacementId widest{kMaxReplication, uint16_t(p)};
     Partition& partition = next.partitions[p];
-    for (SiteId site = 0; site < next.sites.size(); ++site) {
+    for (SiteId site = 0; site < SiteId(next.sites.size()); ++site) {
       if (current.idempotency_owner(widest, site) != next.idempotency_owner(widest, site))
         partition.sites[site].idempotency_owner_since = partition.partition_version = next.epoch;
     }
@@ -448,7 +448,7 @@ Configuration force_members(const Configuration& current, std::span<const NodeNu
     VORDB_ASSERT(current.is_member(node), "only a member can be forced");
     find(next, node)->status = MemberStatus::kUp;
   }
-  for (SiteId site = 0; site < next.sites.size(); ++site) rebalance(next, site);
+  for (SiteId site = 0; site < SiteId(next.sites.size()); ++site) rebalance(next, site);
   delete_empty_sites(next);
   for (uint32_t p = 0; p < next.ring_size; ++p) {
     Partition& partition = next.partitions[p];
@@ -478,7 +478,7 @@ std::vector<std::string> newly_unusable_buckets(const Configuration& current,
   std::vector<std::string> names;
   for (const auto& [id, bucket] : next.buckets) {
     const size_t quorum = std::max(bucket.config.read_quorum, bucket.config.write_quorum);
-    for (SiteId site = 0; site < next.sites.size(); ++site) {
+    for (SiteId site = 0; site < SiteId(next.sites.size()); ++site) {
       const size_t after = ring_members(next, site).size();
       if (after == 0 || after >= quorum || quorum > ring_members(current, site).size()) continue;
       names.push_back(bucket.config.name);
@@ -586,7 +586,7 @@ bool has_other_replicas(const Configuration& configuration, PlacementId placemen
       return other != node && configuration.is_member(other);
     });
   };
-  for (SiteId site = 0; site < configuration.sites.size(); ++site) {
+  for (SiteId site = 0; site < SiteId(configuration.sites.size()); ++site) {
     if (has_other(configuration.owners(placement, site)) ||
         has_other(configuration.next_owners(placement, site)))
       return true;

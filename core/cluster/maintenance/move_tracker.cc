@@ -152,7 +152,7 @@ ConfigOperation MoveTracker::propose(const Configuration& current,
   ConfigOperation operation;
   operation.kind = ConfigOperation::Kind::kProgress;
   for (uint32_t p = 0; p < current.ring_size; ++p) {
-    for (SiteId site = 0; site < current.sites.size(); ++site) {
+    for (SiteId site = 0; site < SiteId(current.sites.size()); ++site) {
       const uint64_t move = current.partitions[p].sites[site].move_epoch;
       if (move != 0 && poll_cutover(current, uint16_t(p), site, unresponsive_nodes, inputs))
         operation.completed_moves.push_back(

@@ -29,7 +29,7 @@ Roles compute_roles(const Configuration& configuration, PlacementId placement, N
   add(roles.owners, roles.receivers);
   add(roles.next_owners, roles.receivers);
   roles.site_receivers = roles.receivers.size();
-  for (SiteId each = 0; each < partition.sites.size(); ++each) {
+  for (SiteId each = 0; each < SiteId(partition.sites.size()); ++each) {
     for (const NodeNumber node : configuration.owners(placement, each)) {
       if (configuration.is_member(node)) roles.all_owners.push_back(node);
     }
