@@ -140,6 +140,7 @@ class ClusterTest(RedisTest):
         a, b, _ = self.start()
         added = itertools.count()
         with Workers(1, lambda: (b.call("SADD", "source", next(added)), time.sleep(0.002))):
+            wait_until("the source exists", lambda: a.call("EXISTS", "source"))
             replies = [a.call("RENAME", "source", f"target{i}") for i in range(100)]
         self.assertIn(b"OK", replies)
         self.assertEqual(len(a.call("SUNION", "source", *(f"target{i}" for i in range(100)))), next(added))
