@@ -57,7 +57,8 @@ std::string format_default(const OrderedJson& setting, const std::string& name,
 
 bool has_table(const OrderedJson& setting) {
   return setting.contains("properties") ||
-         (setting.contains("minItems") && setting["items"].contains("properties"));
+         (setting.contains("title") && setting.contains("items") &&
+          setting["items"].contains("properties"));
 }
 
 void add_table(const OrderedJson& object, std::string& page) {
