@@ -113,6 +113,7 @@ const std::map<std::string, CommandPermission> kCommands = {
     {"cert show", {"", " --help"}}};
 
 void check_listed(const CLI::App& command, const std::string& prefix) {
+  if (command.get_name().empty()) return;  // a group of options
   const std::string name = prefix + command.get_name();
   for (const CLI::App* subcommand : command.get_subcommands({}))
     check_listed(*subcommand, name + " ");
