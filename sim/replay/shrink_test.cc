@@ -74,10 +74,14 @@ void check_faults_are_minimal(const CandidateRun& attempt, const ShrinkOptions& 
 
 // The client timeout is shorter than a partition, so the failure needs one fault and one call. It
 // is longer than the largest randomized retry delay, which a call can reach without a fault.
+// Concurrent creations of buckets can take longer, so only a default bucket is used.
 Scenario short_timeout_scenario() {
-  return load_scenario("partitions", {{"/duration_ms", "2500"},
-                                      {"/clients/count", "6"},
-                                      {"/clients/response_deadline_ms", "800"}});
+  return load_scenario(
+      "partitions", {{"/duration_ms", "2500"},
+                     {"/clients/count", "6"},
+                     {"/buckets", R"([{"name": "__default_lww__", "keys": 30, "default": true}])"},
+                     {"/redis/clients", "0"},
+                     {"/clients/response_deadline_ms", "800"}});
 }
 
 }  // namespace
