@@ -1,5 +1,6 @@
 // vordb: the server. Reads the settings, locks the data directory and serves until SIGTERM or
-// SIGINT, then hands over its home replicas, drains the requests in flight and exits. A second
+// SIGINT. It then reports that it is not ready, hands over its home replicas, completes the
+// requests in flight and exits. A second
 // signal ends the drain. SIGHUP reloads the settings.
 //
 // Exit status: 0 clean shutdown, 1 startup failure, 2 invalid settings, 74 disk failure or stall.
@@ -14,10 +15,12 @@
 #endif
 
 #include <algorithm>
+#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -147,6 +150,7 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
                                                 2 * settings.shards * options.max_frame_bytes));
   options.idle_timeout_ms = settings.idle_timeout_ms;
   options.metrics_enabled = settings.metrics_enabled;
+  options.slow_request_ms = settings.slow_request_ms;
   options.security = {settings.cluster_secret_file, settings.tls_cert_file, settings.tls_key_file,
                       settings.admin_secret_file};
   options.accept_plaintext = settings.accept_plaintext;
@@ -260,7 +264,7 @@ const char* stop_reason(int signal) {
   return signal == SIGTERM ? "SIGTERM" : signal == SIGINT ? "SIGINT" : "terminal closed";
 }
 
-void shut_down(int signal, io::Runtime& runtime, spdlog::logger& log) {
+void shut_down(int signal, uint64_t delay_ms, io::Runtime& runtime, spdlog::logger& log) {
   log.info("{}: draining requests and shutting down", stop_reason(signal));
   notify_service_manager("STOPPING=1");
   const auto on_extended = [&] {
@@ -271,6 +275,15 @@ void shut_down(int signal, io::Runtime& runtime, spdlog::logger& log) {
   const auto is_interrupted = [&] {
     return second_signal != 0 || (second_signal = take_stop_signal()) != 0;
   };
+  if (const uint64_t wait_ms = runtime.begin_draining(delay_ms); wait_ms != 0) {
+    log.info("serving for another {} ms, so that load balancers notice (shutdown_delay_ms)",
+             wait_ms);
+    notify_service_manager(
+        fmt::format("EXTEND_TIMEOUT_USEC={}", (wait_ms + 60'000) * 1000).c_str());
+    const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(wait_ms);
+    while (std::chrono::steady_clock::now() < end && !is_interrupted())
+      std::this_thread::sleep_for(std::chrono::milliseconds(20));
+  }
   if (const absl::Status status = runtime.hand_over(is_interrupted); !status.ok()) {
     log.warn("cannot hand over the home replicas of Redis keys: {}", std::string(status.message()));
   }
@@ -334,7 +347,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     log->warn("{}", std::string(status.message()));
   announce_startup(settings, runtime.redis_port(), *log);
   const int signal = wait_for_stop_signal(arguments, settings, runtime, *log);
-  shut_down(signal, runtime, *log);
+  shut_down(signal, settings.shutdown_delay_ms, runtime, *log);
   return 0;
 }
 

@@ -12,6 +12,7 @@
 #include "core/api/operations.h"
 #include "core/api/permissions.h"
 #include "core/base/fields.h"
+#include "core/base/fingerprint.h"
 #include "core/base/ids.h"
 
 namespace vordb {
@@ -31,6 +32,15 @@ struct BucketConfig {
   uint8_t read_quorum = 1;
   bool operator==(const BucketConfig&) const = default;
   VORDB_FIELDS(BucketConfig, name, type, ttl_seconds, replication_n, write_quorum, read_quorum)
+};
+
+// A change of an existing bucket's settings. A quorum of 0 keeps the current one.
+struct BucketUpdate {
+  std::string name;
+  uint8_t write_quorum = 0;
+  uint8_t read_quorum = 0;
+  std::optional<uint64_t> ttl_seconds = {};
+  VORDB_FIELDS(BucketUpdate, name, write_quorum, read_quorum, ttl_seconds)
 };
 
 struct ClientRequest {
@@ -128,6 +138,14 @@ inline ClientError bucket_deleted() {
   return rejected(ErrorCode::kBucketNotFound, "the bucket was deleted", "");
 }
 
+// Where a request spent its time after it was admitted, for the slow log.
+struct RequestTiming {
+  uint64_t local_us = 0;   // waiting for this node's replica, which mostly means its disk
+  uint64_t remote_us = 0;  // waiting for the replicas on other nodes
+  void add_to(Fingerprint&) const {}  // excludes it from state hashes
+  VORDB_FIELDS(RequestTiming, local_us, remote_us)
+};
+
 struct ClientReply {
   enum class Kind : uint8_t {
     kOk,
@@ -156,6 +174,9 @@ struct ClientReply {
   bool saturated = false;     // the counter's true value is outside int64
   bool is_disk_full = false;  // list_buckets: the node has less free space than min_free_mb
   std::string context;        // causal context for the client's next request
+  // list_keys with `all_replicas`: the owners had merged the same writes, so any one can be read.
+  bool replicas_agree = false;
+  RequestTiming timing;
   std::vector<BucketConfig> buckets;
   std::vector<std::string> missing_replicas;  // node IDs; only for `all_replicas`
   ClientError error;
@@ -163,7 +184,7 @@ struct ClientReply {
   static ClientReply from_error(ClientError error);
   VORDB_FIELDS(ClientReply, kind, operation, progress, member_count, timestamp_ms, expires_at_ms,
                bucket_id, value, items, next, contains, counter, saturated, is_disk_full, context,
-               buckets, missing_replicas, error)
+               replicas_agree, timing, buckets, missing_replicas, error)
 };
 
 }  // namespace vordb

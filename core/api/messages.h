@@ -202,8 +202,9 @@ struct KeyListReply {
   uint32_t skipped_keys = 0;  // the deleted and expired keys that were scanned
   // The owners in other sites whose writes of more than a few seconds ago the vnode may lack.
   std::vector<NodeNumber> unsynced_owners = {};
+  uint64_t clock_hash = 0;  // of the mutations that the vnode has durably merged
   VORDB_FIELDS(KeyListReply, op, error, keys, more, node, stopped_after, skipped_keys,
-               unsynced_owners)
+               unsynced_owners, clock_hash)
 };
 
 // Coordinator -> vnode: send entries of one key and their causal dependencies (D3) to `targets`.
@@ -319,9 +320,11 @@ struct ClusterChange {
     kDown,  // mark a member as down
     kRemove,
     kReplace,
-    kForce,  // continue with the surviving members after a majority is lost
-    kUser,   // create, modify or delete a user
-    kStop,   // hand over this node's home replicas, because its process is about to exit
+    kForce,   // continue with the surviving members after a majority is lost
+    kUser,    // create, modify or delete a user
+    kStop,    // hand over this node's home replicas, because its process is about to exit
+    kResume,  // undo kStop
+    kBucket,  // change the settings of a bucket
   };
   Kind kind = Kind::kJoin;
   uint64_t request = 0;      // request ID, echoed in the reply
@@ -332,7 +335,8 @@ struct ClusterChange {
   std::string site = {};
   // For kForce: the survivors. Without these and `site`, only the node itself survives.
   std::vector<std::string> survivors = {};
-  VORDB_FIELDS(ClusterChange, kind, request, node, accept_loss, user, site, survivors)
+  BucketUpdate bucket = {};  // for kBucket
+  VORDB_FIELDS(ClusterChange, kind, request, node, accept_loss, user, site, survivors, bucket)
 };
 // The hint of the error that describes the loss when a valid kForce lacks `accept_loss`.
 inline constexpr char kForceConfirmationHint[] = "set accept_loss to proceed";
@@ -395,6 +399,12 @@ struct NodeStopping {
   VORDB_FIELDS(NodeStopping, is_stopping)
 };
 
+// Driver -> shard: start anti-entropy in both directions, and a scrub, on every vnode.
+struct ScrubCommand {
+  NodeNumber trusted_node = 0;  // its copies win all differences; 0: the majority decides
+  VORDB_FIELDS(ScrubCommand, trusted_node)
+};
+
 // Driver -> membership: the outbound connection to `address` was opened, or has failed.
 struct LinkChanged {
   std::string address;
@@ -423,6 +433,9 @@ struct ShardReport {
   bool has_data = false;        // some vnode stores data that has not been deleted
   bool has_corruption = false;  // a vnode or the disk has detected corruption
 
+  // A quorum change is pending, and every vnode has the writes that preceded it (C40).
+  bool has_passed_barrier = false;
+
   // ---- for the placements that have a Redis database (H5)
   bool is_stopping = false;      // the shard has received NodeStopping
   bool awaits_handover = false;  // while stopping: a home is local, or still needs this node
@@ -433,8 +446,8 @@ struct ShardReport {
 
   bool operator==(const ShardReport&) const = default;
   VORDB_FIELDS(ShardReport, shard, shards, epoch, is_paused, caught_up_vnodes, drained_partitions,
-               complete_placements, has_data, has_corruption, is_stopping, awaits_handover,
-               is_catching_up, home_moves, written_databases)
+               complete_placements, has_data, has_corruption, has_passed_barrier, is_stopping,
+               awaits_handover, is_catching_up, home_moves, written_databases)
 };
 
 using Message =
@@ -442,7 +455,7 @@ using Message =
                  KeyPush, KeyAck, BucketChange, BucketChangeReply, ConfigurationChosen,
                  ConfigurationInUse, PeerHealth, MemberEndpoints, ClockStatus, NodeRejoined,
                  ServiceLevelChanged, ShardReport, Observation, HomeProbe, HomeStatus, NodeStopping,
-                 LinkChanged, Broadcast, BroadcastReply>;
+                 LinkChanged, Broadcast, BroadcastReply, ScrubCommand>;
 
 // A message and its destination. `node` 0 is this node. Only messages between coordinators and
 // vnodes, those of homes, and broadcasts may be addressed to another node.

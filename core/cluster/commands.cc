@@ -9,6 +9,7 @@
 #include "absl/strings/str_join.h"
 #include "core/base/assert.h"
 #include "core/cluster/config/acceptors.h"
+#include "core/cluster/config/bucket_updates.h"
 #include "core/cluster/config/partition_moves.h"
 #include "core/cluster/consensus/change_errors.h"
 #include "core/cluster/consensus/config_log.h"
@@ -253,6 +254,25 @@ std::optional<ClientError> check_unopened_database(const BucketChange& change, c
   return std::nullopt;
 }
 
+// A raised quorum could not complete without every member, and requests might fail meanwhile.
+std::optional<ClientError> check_bucket_update(const ClusterChange& change, const Context& ctx) {
+  const Bucket* bucket = bucket_to_update(ctx.config(), change.bucket);
+  if (!bucket || change.accept_loss) return std::nullopt;
+  const BucketQuorums from = bucket->established_quorums();
+  const BucketQuorums to = updated_quorums(*bucket, change.bucket);
+  if (to == bucket->target_quorums() || (to.write <= from.write && to.read <= from.read))
+    return std::nullopt;
+  std::vector<NodeNumber> live = {ctx.self()};
+  for (const Member& m : ctx.config().members) {
+    if (ctx.liveness.detector().peer_health().is_available(m.node)) live.push_back(m.node);
+  }
+  const std::string missing = member_names(ctx.config(), live, false);
+  if (missing.empty()) return std::nullopt;
+  return unsafe_change(
+      "raising a quorum needs every member, but these members do not respond: " + missing,
+      "start or remove them, or set accept_loss (--accept-loss) to begin the change now");
+}
+
 // Executes a command other than a force, once it has passed all checks.
 void execute_command(const ClusterChange& change, Context& ctx) {
   using Kind = ClusterChange::Kind;
@@ -301,6 +321,15 @@ void Commands::receive(ClusterChange change, Context& ctx) {
     ConfigOperation operation;
     operation.kind = ConfigOperation::Kind::kChangeUser;
     operation.user = std::move(change.user);
+    return submit_request(std::move(operation), requester, ctx);
+  }
+  if (change.kind == Kind::kBucket) {
+    if (auto error = check_bucket_update(change, ctx))
+      return respond(requester, std::move(error), ctx);
+    ConfigOperation operation;
+    operation.kind = ConfigOperation::Kind::kUpdateBucket;
+    operation.bucket_update = std::move(change.bucket);
+    operation.accept_loss = change.accept_loss;
     return submit_request(std::move(operation), requester, ctx);
   }
   if (change.kind == Kind::kDown) {

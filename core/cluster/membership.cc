@@ -74,8 +74,10 @@ void Membership::step(BucketChange change, Turn& turn) {
 
 void Membership::step(ClusterChange change, Turn& turn) {
   Context ctx = context(turn);
-  if (change.kind != ClusterChange::Kind::kStop) return commands_.receive(std::move(change), ctx);
-  maintenance_.begin_stop({Requester::Kind::kOperator, change.request}, ctx);
+  const Requester requester{Requester::Kind::kOperator, change.request};
+  if (change.kind == ClusterChange::Kind::kStop) return maintenance_.begin_stop(requester, ctx);
+  if (change.kind == ClusterChange::Kind::kResume) return maintenance_.cancel_stop(requester, ctx);
+  commands_.receive(std::move(change), ctx);
 }
 
 // The shards learn of a crashed peer at once, because requests to it would have an unknown outcome.

@@ -4,12 +4,23 @@
 
 namespace vordb::coordinator {
 
+namespace {
+
+// Whether a request that is ending was waiting only for the local replica.
+bool is_waiting_locally(const RequestState& pending, const Turn& turn) {
+  if (!pending.quorum) return !pending.listing || turn.configuration.members.size() == 1;
+  return pending.quorum->awaited_replicas() == pending.quorum->sets.bit(turn.node);
+}
+
+}  // namespace
+
 RequestState Component::make_pending(const AdmittedRequest& request) const {
   RequestState pending;
   pending.client = request.client;
   pending.locks = request.locks;
   pending.operation = request.operation;
-  pending.deadline_us = turn.env.clock.monotonic_us() + timeout_us(request.operation, turn);
+  pending.timer.last_event_us = turn.env.clock.monotonic_us();
+  pending.deadline_us = pending.timer.last_event_us + timeout_us(request.operation, turn);
   return pending;
 }
 
@@ -36,7 +47,9 @@ void Component::wait_for_bytes(OpId op, uint64_t bytes) {
 }
 
 void Component::finish(OpId op, ClientReply&& reply) {
-  const RequestState pending = shared.requests.take(op);
+  RequestState pending = shared.requests.take(op);
+  pending.timer.record_event(is_waiting_locally(pending, turn), turn);
+  reply.timing = pending.timer.timing;
   if (pending.transfer_bytes != 0) shared.transfers.record_completion(op, pending, turn);
   shared.concurrency.record_completion(pending, reply.kind == ClientReply::Kind::kError,
                                        shared.requests.size(), turn);

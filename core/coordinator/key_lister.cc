@@ -28,9 +28,12 @@ bool precedes_in_storage(const std::string& a, const std::string& b) {
 // Each owner returns its first `limit` keys, or stops early. The first `limit` keys of their union
 // therefore have no gaps before the earliest stop.
 void add_keys(ListingPart& part, KeyListReply&& reply) {
-  std::move(reply.keys.begin(), reply.keys.end(), std::back_inserter(part.keys));
-  std::stable_sort(part.keys.begin(), part.keys.end(), precedes_in_storage);
-  part.keys.erase(std::unique(part.keys.begin(), part.keys.end()), part.keys.end());
+  if (reply.keys != part.keys) {
+    std::move(reply.keys.begin(), reply.keys.end(), std::back_inserter(part.keys));
+    if (!std::is_sorted(part.keys.begin(), part.keys.end(), precedes_in_storage))
+      std::stable_sort(part.keys.begin(), part.keys.end(), precedes_in_storage);
+    part.keys.erase(std::unique(part.keys.begin(), part.keys.end()), part.keys.end());
+  }
   if (part.keys.size() > part.limit) part.keys.resize(part.limit);
   part.skipped_keys = std::max(part.skipped_keys, reply.skipped_keys);
   if (!reply.stopped_after.empty() &&
@@ -186,6 +189,9 @@ void KeyLister::merge_replica_reply(KeyListReply&& reply) {
     return;
   const OpId op = reply.op;
   if (!reply.error) {
+    if (std::exchange(part.clock_hash, reply.clock_hash) != reply.clock_hash &&
+        !part.responders.empty())
+      state_of(part.listing).listing->replicas_agree = false;
     part.responders.push_back(node);
     add_other_sites(*state_of(part.listing).listing, reply.unsynced_owners, turn);
     add_keys(part, std::move(reply));
@@ -301,6 +307,8 @@ void KeyLister::end_listing(OpId op, ClientReply reply) {
     reply.kind = ClientReply::Kind::kKeys;
     reply.items = std::move(listing.keys);
     reply.bucket_id = listing.bucket;
+    reply.replicas_agree =
+        listing.wants_all_replicas && listing.replicas_agree && listing.missing_nodes.empty();
     for (const NodeNumber node : listing.missing_nodes) {
       if (const Member* member = turn.configuration.member(node))
         reply.missing_replicas.push_back(member->node_id);

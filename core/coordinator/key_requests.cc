@@ -126,6 +126,7 @@ RequestState KeyRequests::make_key_state(const AdmittedRequest& request, const B
   pending.type = bucket.config.type;
   pending.is_uncontended = shared.concurrency.is_uncontended(shared.requests.size());
   pending.placement = placement;
+  if ((mutates(request.operation) ? request.w : request.r) == 0) pending.quorum_bucket = bucket.id;
   pending.partition_version = turn.configuration.partition(placement).partition_version;
   return pending;
 }

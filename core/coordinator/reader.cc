@@ -224,6 +224,7 @@ void Reader::handle_read_reply(KeyReadReply&& reply) {
   RequestState* pending = shared.requests.find(reply.op);
   if (!pending || !pending->quorum) return;
   const Stage stage = pending->quorum->stage;
+  pending->timer.record_event(node_or_self(reply.node, turn) == turn.node, turn);
   if (reply.state || reply.required_bytes != 0) {
     const uint64_t bytes = reply.state ? reply.state->bytes() : reply.required_bytes;
     shared.transfers.response_sizes().record(pending->quorum->read, bytes,

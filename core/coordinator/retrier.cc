@@ -175,6 +175,7 @@ void Retrier::apply_configuration(OpId op) {
   }
   const bool mutating = quorum.stage == Stage::kMutating;
   quorum.sets = sets;
+  pending.raise_quorums(turn.configuration);
   quorum.tried_owners = quorum.retry_round = 0;
   quorum.home.reset();
   if (pending.awaits_bytes) return;

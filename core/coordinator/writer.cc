@@ -241,6 +241,7 @@ void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
   }
   QuorumState& quorum = *pending->quorum;
   if (quorum.stage != Stage::kMutating || node != quorum.mutator) return;
+  pending->timer.record_event(node == turn.node, turn);
   OpId op = reply.op;
   if (reply.error) return handle_rejection(std::move(reply));
   shared.hlc.observe(Hlc::from_ms(reply.timestamp_ms), turn.env.clock.now());
@@ -309,6 +310,7 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
     if (bucket) {
       pending.quorum =
           plan_mutation(std::move(*reply.mutation), *bucket, /*w=*/1, /*read_first=*/false, turn);
+      pending.raise_quorums(turn.configuration);
       if (pending.quorum->home.is_required()) pending.quorum->mutator = turn.node;
       reply.mutation = {};
       return handle_rejection(std::move(reply));
@@ -338,6 +340,7 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
   quorum.dot = reply.dot;
   quorum.reply = std::move(out);
   pending.quorum = Box<QuorumState>(std::move(quorum));
+  pending.raise_quorums(turn.configuration);
   Repairer(*this).push_mutation(renew_id(op));
 }
 

@@ -60,9 +60,8 @@ struct VnodeKnobs {
   uint64_t max_early_acks = 1000;
   uint64_t scrub_records = 1000;  // records that a scrub (replica comparison) hashes at once
   uint64_t scrub_timeout_us = 3'000'000;
-  // The timeout for rechecking a suspected mismatch. It is longer, because the recheck first waits
-  // until all owners have merged all mutations up to a requested time.
-  uint64_t scrub_recheck_timeout_us = 20'000'000;
+  uint64_t scrub_records_per_s = 50'000;  // per shard
+
   // The memory limit of UnstrippedEntries, a vnode's index of causal contexts that await compaction
   // (stripping). It fits about max_strips entries.
   uint64_t max_unstripped_bytes() const { return max_strips * 512; }

@@ -21,10 +21,9 @@ struct PeerInput {
 };
 
 // The index of an alternative is the RecordKind of the call.
-using CallArguments =
-    std::variant<std::monostate, ClientRequest, Envelope, PeerInput, ClusterChange, DiskEvent,
-                 std::monostate, std::monostate, std::monostate>;
-static_assert(std::variant_size_v<CallArguments> == size_t(RecordKind::kStartScrub) + 1);
+using CallArguments = std::variant<std::monostate, ClientRequest, Envelope, PeerInput,
+                                   ClusterChange, DiskEvent, std::monostate, std::monostate>;
+static_assert(std::variant_size_v<CallArguments> == size_t(RecordKind::kEndTurn) + 1);
 
 struct RecordedCall {
   uint64_t number = 0;

@@ -54,10 +54,11 @@ std::optional<std::string_view> read_frame(std::string_view& frames) {
 
 const char* to_string(RecordKind kind) {
   static constexpr const char* kNames[] = {
-      "start",   "submit",         "on_message",      "on_peer_message", "change_cluster",
-      "on_disk", "tick",           "end_turn",        "start_scrub",     "random",
-      "read",    "read_at_start",  "commit_at_start", "open_snapshot",   "free_space",
-      "backlog", "has_corruption", "position"};
+      "start",          "submit",     "on_message",    "on_peer_message",
+      "change_cluster", "on_disk",    "tick",          "end_turn",
+      "random",         "read",       "read_at_start", "commit_at_start",
+      "open_snapshot",  "free_space", "backlog",       "has_corruption",
+      "position"};
   static_assert(std::size(kNames) == size_t(RecordKind::kPosition) + 1);
   return size_t(kind) < std::size(kNames) ? kNames[size_t(kind)] : "unknown";
 }

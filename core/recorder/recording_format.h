@@ -63,7 +63,6 @@ enum class RecordKind : uint8_t {
   kDiskEvent,
   kTick,
   kEndTurn,
-  kStartScrub,
   // Results, named after the methods of Random and Disk. The kind is followed by the value.
   kRandom,
   kRead,
@@ -75,7 +74,7 @@ enum class RecordKind : uint8_t {
   kHasCorruption,
   kPosition,
 };
-inline bool is_call(RecordKind kind) { return kind <= RecordKind::kStartScrub; }
+inline bool is_call(RecordKind kind) { return kind <= RecordKind::kEndTurn; }
 const char* to_string(RecordKind kind);
 
 // A point between two calls.

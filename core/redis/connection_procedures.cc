@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "core/api/redis_database.h"
+#include "core/cluster/access/authorization.h"
 #include "core/redis/job.h"
 
 namespace vordb::redis::procedure {
@@ -56,7 +57,9 @@ std::string describe_client(const ClientInfo& client, const SessionHost& host) {
                  client.name,
                  " age=",
                  std::to_string((now_us - client.connected_at_us) / 1'000'000),
-                 " idle=0 flags=",
+                 " idle=",
+                 std::to_string(client.idle_ms / 1000),
+                 " flags=",
                  client.subscriptions == 0 ? "N" : "P",
                  " db=",
                  std::to_string(number),
@@ -64,7 +67,8 @@ std::string describe_client(const ClientInfo& client, const SessionHost& host) {
                  std::to_string(client.subscriptions - client.patterns),
                  " psub=",
                  std::to_string(client.patterns),
-                 " multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=0",
+                 " multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=",
+                 std::to_string(client.unsent_bytes),
                  " tot-mem=0 user=",
                  user ? std::string_view(user->name) : kAdminName,
                  " resp=",
@@ -80,7 +84,8 @@ std::string describe_client(const ClientInfo& client, const SessionHost& host) {
 
 Task ping(Job& job, Arguments args) {
   if (args.size() > 2) co_return job.out().error(arity_error(*find_command("ping")));
-  if (!job.session.host.is_ready()) co_return job.out().error(kNotReadyError);
+  if (!job.session.host.is_ready() || job.session.host.fails_health_checks())
+    co_return job.out().error(kNotReadyError);
   if (job.session.client.subscriptions != 0 && !job.session.client.is_resp3)
     co_return append_command(ArgumentList{"pong", args.size() == 2 ? args[1] : ""}, &job.output);
   args.size() == 2 ? job.out().bulk(args[1]) : job.out().status("PONG");
@@ -180,6 +185,40 @@ Task client_no_evict(Job& job, Arguments args) {
   co_return is_valid ? job.out().ok() : job.out().error(kSyntaxError);
 }
 
+Task client_kill(Job& job, Arguments args) {
+  SessionHost& host = job.session.host;
+  const bool is_old_form = args.size() == 3;
+  if (!is_old_form && args.size() % 2 != 0) co_return job.out().error(kSyntaxError);
+  std::vector<ClientInfo> clients = host.clients();
+  bool skips_self = !is_old_form;
+  for (size_t i = 2; i < args.size(); i += 2) {
+    const std::string filter = is_old_form ? "addr" : to_lower(args[i]);
+    const std::string_view value = args[is_old_form ? i : i + 1];
+    if (filter == "skipme" && (matches_keyword(value, "yes") || matches_keyword(value, "no"))) {
+      skips_self = matches_keyword(value, "yes");
+      continue;
+    }
+    if (filter != "id" && filter != "addr" && filter != "user" && filter != "type")
+      co_return job.out().error(kSyntaxError);
+    std::erase_if(clients, [&](const ClientInfo& client) {
+      if (filter == "id") return value != std::to_string(client.id);
+      if (filter == "addr") return value != client.address;
+      if (filter == "type")
+        return !matches_keyword(value, client.subscriptions == 0 ? "normal" : "pubsub");
+      const User* const user = host.configuration().user(client.user);
+      return client.user == kAdminUser ? value != kAdminName : !user || value != user->name;
+    });
+  }
+  int64_t closed = 0;
+  for (const ClientInfo& client : clients) {
+    const bool is_self = client.id == job.session.client.id;
+    if (is_self && !skips_self) host.end_connection();
+    closed += is_self ? !skips_self : host.close_client(client.id);
+  }
+  if (!is_old_form) co_return job.out().integer(closed);
+  closed == 0 ? job.out().error("ERR No such client") : job.out().ok();
+}
+
 Task client_list(Job& job, Arguments args) {
   Session& session = job.session;
   session.update_client_list();
@@ -188,12 +227,14 @@ Task client_list(Job& job, Arguments args) {
   const bool by_type = args.size() == 4 && matches_keyword(args[2], "type");
   const bool by_id = args.size() > 3 && matches_keyword(args[2], "id");
   if (args.size() > 2 && !by_type && !by_id) co_return job.out().error(kSyntaxError);
+  const bool sees_all =
+      has_permission(session.host.configuration(), session.client.user, Permission::kMonitor);
   std::string text;
   for (const ClientInfo& client : session.host.clients()) {
     const bool matches =
         by_type ? matches_keyword(args[3], client.subscriptions == 0 ? "normal" : "pubsub")
                 : !by_id || std::count(args.begin() + 3, args.end(), std::to_string(client.id)) > 0;
-    if (matches && client.user == session.client.user)
+    if (matches && (sees_all || client.user == session.client.user))
       text += describe_client(client, session.host);
   }
   job.out().verbatim(text);

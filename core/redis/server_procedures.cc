@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/api/redis_database.h"
+#include "core/cluster/access/authorization.h"
 #include "core/redis/job.h"
 #include "core/types/redis/commands/glob.h"
 
@@ -25,6 +27,8 @@ std::string parameter_error(const std::string& name, std::string_view value) {
     reason = "manage users with `vordb-cli user` instead";
   } else if (name == "notify-keyspace-events" && !value.empty()) {
     reason = "VorDB has no keyspace notifications";
+  } else if (name == "slowlog-log-slower-than" && !parse_integer(value)) {
+    reason = "the value must be an integer, in microseconds";
   } else if (name.size() > kMaxParameterBytes || value.size() > kMaxParameterBytes) {
     reason = "names and values are limited to 256 bytes";
   } else {
@@ -32,6 +36,27 @@ std::string parameter_error(const std::string& name, std::string_view value) {
   }
   return concat({"ERR CONFIG SET failed (possibly related to argument '",
                  name.substr(0, kMaxParameterBytes), "') - ", reason});
+}
+
+// Like Redis, omits the empty databases.
+std::string keyspace_lines(const ServerInfo& server, const SessionHost& host) {
+  std::string lines;
+  for (int number = 0; number < kDatabaseCount; ++number) {
+    const std::string name = database_name(number);
+    const Bucket* bucket = host.configuration().bucket(name);
+    const auto counts = server.key_counts.find(bucket ? bucket->id : 0);
+    if (counts == server.key_counts.end() || counts->second.keys == 0 ||
+        !can_see_bucket(host.configuration(), host.user(), name))
+      continue;
+    lines += concat({"db", std::to_string(number), ":keys=", std::to_string(counts->second.keys),
+                     ",expires=", std::to_string(counts->second.expiring_keys), ",avg_ttl=0\r\n"});
+  }
+  return lines;
+}
+
+std::string as_seconds(uint64_t us) {
+  return concat(
+      {std::to_string(us / 1'000'000), ".", std::to_string(1'000'000 + us % 1'000'000).substr(1)});
 }
 
 std::vector<std::pair<const char*, std::string>> info_sections(const SessionHost& host) {
@@ -53,12 +78,21 @@ std::vector<std::pair<const char*, std::string>> info_sections(const SessionHost
                      line("uptime_in_seconds", server.uptime_seconds) +
                      line("uptime_in_days", server.uptime_seconds / 86400)},
       {"Clients", line("connected_clients", server.connected_clients) + line("blocked_clients", 0)},
-      {"Memory", line("used_memory", server.resident_bytes) + line("maxmemory", 0) +
+      {"Memory", line("used_memory", server.resident_bytes) +
+                     line("used_memory_rss", server.resident_bytes) + line("maxmemory", 0) +
                      line("maxmemory_policy", "noeviction")},
       {"Persistence", line("loading", host.is_ready() ? 0 : 1)},
+      {"Stats", line("total_connections_received", server.connections) +
+                    line("total_commands_processed", server.commands) +
+                    line("instantaneous_ops_per_sec", server.commands_per_second) +
+                    line("total_net_input_bytes", server.received_bytes) +
+                    line("total_net_output_bytes", server.sent_bytes) + line("evicted_keys", 0) +
+                    line("keyspace_hits", server.hits) + line("keyspace_misses", server.misses)},
       {"Replication", line("role", "master") + line("connected_slaves", 0)},
+      {"CPU", line("used_cpu_sys", as_seconds(server.system_cpu_us)) +
+                  line("used_cpu_user", as_seconds(server.user_cpu_us))},
       {"Cluster", line("cluster_enabled", 0)},
-      {"Keyspace", ""}};
+      {"Keyspace", keyspace_lines(server, host)}};
 }
 
 std::vector<const Command*> top_level_commands() {
@@ -152,7 +186,8 @@ Task info(Job& job, Arguments args) {
 }
 
 Task role(Job& job, Arguments) {
-  if (!job.session.host.is_ready()) co_return job.out().error(kNotReadyError);
+  if (!job.session.host.is_ready() || job.session.host.fails_health_checks())
+    co_return job.out().error(kNotReadyError);
   job.out().array(3);
   job.out().bulk("master");
   job.out().integer(0);
@@ -201,6 +236,37 @@ Task config_set(Job& job, Arguments args) {
           "so omit this command");
   }
   job.out().ok();
+}
+
+Task slowlog(Job& job, Arguments args) {
+  SessionHost& host = job.session.host;
+  if (matches_keyword(args[1], "reset")) {
+    host.reset_slow_log();
+    co_return job.out().ok();
+  }
+  if (!job.try_authorize(Permission::kMonitor, "")) co_return;
+  std::vector<SlowRequest> requests = host.slow_log();
+  if (matches_keyword(args[1], "len")) co_return job.out().integer(std::ssize(requests));
+  const std::optional<int64_t> count = args.size() == 2 ? 10 : parse_integer(args[2]);
+  if (args.size() > 3) co_return job.out().error(kSyntaxError);
+  if (!count || *count < -1)
+    co_return job.out().error("ERR count should be greater than or equal to -1");
+  requests.resize(std::min(requests.size(), size_t(*count)));
+  ReplyWriter out = job.out();
+  out.array(requests.size());
+  for (const SlowRequest& request : requests) {
+    out.array(6);
+    for (const uint64_t number : {request.id, request.time_ms / 1000, request.duration_us})
+      out.integer(int64_t(number));
+    out.array(request.key.empty() ? 1 : 2);
+    out.bulk(request.operation);
+    if (!request.key.empty())
+      out.bulk(has_permission(host.configuration(), host.user(), Permission::kRead, request.bucket)
+                   ? request.key
+                   : "(redacted)");
+    out.bulk(request.address);
+    out.bulk(request.client_name);
+  }
 }
 
 Task reply_ok(Job& job, Arguments) { co_return job.out().ok(); }

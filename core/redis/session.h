@@ -58,6 +58,10 @@ class Session {
   // another request.
   void complete(uint32_t tag, ClientReply&& reply);
 
+  // Returns the command whose only request has this tag, or nullopt for the request of a job.
+  static std::optional<uint32_t> command_of(uint32_t tag) {
+    return tag % 2 == 0 ? std::optional(tag >> 1) : std::nullopt;
+  }
   // Whether any job has received all replies that it waits for. resume_jobs() continues such jobs.
   bool has_ready_jobs() const;
   void resume_jobs();

@@ -31,6 +31,8 @@ struct ClientInfo {
   std::string name;
   std::string library_name;
   std::string library_version;
+  uint64_t idle_ms = 0;       // set only by SessionHost::clients()
+  uint64_t unsent_bytes = 0;  // likewise
 };
 
 struct ServerInfo {
@@ -41,6 +43,23 @@ struct ServerInfo {
   uint64_t uptime_seconds = 0;
   uint64_t resident_bytes = 0;
   uint64_t connected_clients = 0;
+  // Totals of the Redis port since the process started.
+  uint64_t connections = 0, commands = 0, received_bytes = 0, sent_bytes = 0, hits = 0, misses = 0;
+  uint64_t commands_per_second = 0;
+  uint64_t user_cpu_us = 0, system_cpu_us = 0;
+  struct KeyCounts {
+    uint64_t keys = 0;
+    uint64_t expiring_keys = 0;
+  };
+  std::map<BucketId, KeyCounts> key_counts = {};  // estimates for the whole cluster
+};
+
+// A request of any protocol in the node's slow log.
+struct SlowRequest {
+  uint64_t id = 0;
+  uint64_t time_ms = 0;  // Unix time
+  uint64_t duration_us = 0;
+  std::string operation, bucket, key, address, client_name;
 };
 
 class SessionHost {
@@ -60,6 +79,8 @@ class SessionHost {
   // Whether a load balancer should send clients to this node.
   virtual bool is_ready() const = 0;
 
+  // Whether the connection may be a health check that must fail because the node is draining.
+  virtual bool fails_health_checks() const = 0;
   virtual const Configuration& configuration() const = 0;
   virtual uint64_t wall_us() const = 0;
   virtual uint64_t monotonic_us() const = 0;
@@ -85,6 +106,10 @@ class SessionHost {
   // Adds or updates the connection's entry in the node-wide list that clients() returns.
   virtual void update_client_list(const ClientInfo& client) = 0;
   virtual std::vector<ClientInfo> clients() const = 0;
+  // Closes another connection soon. Returns false if it no longer exists.
+  virtual bool close_client(uint64_t id) = 0;
+  virtual std::vector<SlowRequest> slow_log() const = 0;  // newest first
+  virtual void reset_slow_log() = 0;
   // The values that clients have stored with CONFIG SET. set_parameter() returns false if too many
   // are stored.
   virtual std::map<std::string, std::string> parameters() const = 0;

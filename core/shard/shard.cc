@@ -259,6 +259,11 @@ struct Shard::Call final : LocalVnodes {
     s.is_stopping = m.is_stopping;
     send_report();
   }
+  void handle(ActorId, const ScrubCommand& m) {
+    vnode::Turn turn = vnode_turn();
+    s.vnodes.announce_all(turn);
+    s.vnodes.scrub_all(m.trusted_node, turn);
+  }
   void handle(ActorId, PeerHealth&& m) {
     const PeerHealth before = std::exchange(s.peer_health, std::move(m));
     if (before.round_trips != s.peer_health.round_trips) update_peers();
@@ -408,6 +413,7 @@ struct Shard::Call final : LocalVnodes {
     out.is_paused = has_no_vnodes(s.service) || (rejects_writes && quiescent);
     out.has_corruption = env.disk.has_corruption();
     s.vnodes.add_to(out, *s.configuration);
+    out.has_passed_barrier &= !has_no_vnodes(s.service);
     add_homes(s.vnodes, vnode_turn(), out);
     if (env.buggify(ShardFaultPoint::kDelayShardReport)) return;
     const bool due = s.ticks >= s.last_report_tick + env.knobs.shard.report_ticks ||
@@ -483,14 +489,6 @@ void Shard::on_peer_message(const Addressing& addressing, const pb::PeerMessage&
 void Shard::change_cluster(const ClusterChange& change, Env& env) {
   Call call(*impl_, env);
   call.step_membership(change);
-  call.drain();
-}
-
-void Shard::start_scrub(Env& env) {
-  Call call(*impl_, env);
-  vnode::Turn turn = call.vnode_turn();
-  impl_->vnodes.announce_all(turn);
-  impl_->vnodes.scrub_all(turn);
   call.drain();
 }
 
@@ -686,6 +684,16 @@ ShardStats Shard::stats(uint64_t now_ms) const {
   if (s.last_converged_ms != 0 && s.last_converged_ms <= now_ms)
     stats.stable_lag_ms = std::min(stats.stable_lag_ms, now_ms - s.last_converged_ms);
   return stats;
+}
+
+std::vector<ScrubReport> Shard::scrub_reports() const {
+  std::vector<ScrubReport> reports;
+  impl_->vnodes.for_each([&](const vnode::Vnode& vnode) {
+    if (!vnode.roles().is_owner || vnode.roles().all_owners.size() < 2) return;
+    reports.push_back({vnode.id(), vnode.state().status.verified_ms, vnode.is_scrubbing(),
+                       vnode.features().scrub.findings()});
+  });
+  return reports;
 }
 
 uint64_t Shard::keys_purged() const { return impl_->vnodes.metrics.keys_purged; }

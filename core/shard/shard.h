@@ -25,6 +25,7 @@
 #include "core/api/client_api.h"
 #include "core/api/node_options.h"
 #include "core/api/receiver_state.h"
+#include "core/api/scrub_report.h"
 #include "core/api/service_level.h"
 #include "core/base/tick.h"
 #include "core/env/env.h"
@@ -69,8 +70,6 @@ class Shard {
   void tick(Env& env);
   // Commits the writes that have accumulated during this event loop iteration.
   void end_turn(Env& env);
-  // Starts anti-entropy in both directions, and a scrub (replica comparison), on every vnode.
-  void start_scrub(Env& env);
 
   // Whether end_turn() has work to do. A driver may skip empty turns.
   bool turn_has_work() const;
@@ -89,6 +88,8 @@ class Shard {
   // because they are cheaper than stats().
   uint64_t keys_purged() const;
   const vnode::ScrubStats& scrub_stats() const;
+  // One report for each vnode that has other replicas.
+  std::vector<ScrubReport> scrub_reports() const;
   // The configuration in use on this shard. Its epoch is 0 until the node has joined a cluster.
   std::shared_ptr<const Configuration> configuration() const;
 

@@ -76,10 +76,14 @@ struct ShardStats {
   uint64_t handoff_sent_bytes = 0;
   uint64_t handoff_received_entries = 0;
   uint64_t scrubbing_vnodes = 0;   // comparing their entries with other replicas
-  uint64_t scrub_ranges = 0;       // key ranges that were equal on both replicas
+  uint64_t scrub_ranges = 0;       // key ranges that were compared with all other replicas
   uint64_t scrub_entries = 0;      // entries in those ranges
-  uint64_t scrub_differences = 0;  // ranges that differed despite identical write histories
-  uint64_t scrubs_abandoned = 0;   // comparisons that could not be completed
+  uint64_t scrub_differences = 0;  // entries that differed despite identical write histories
+  uint64_t scrub_repairs = 0;      // entries that were replaced with the copy of another replica
+  uint64_t scrub_unresolved_keys = 0;  // keys that still differ
+  uint64_t scrub_age_ms = 0;           // the longest time since a vnode was verified
+  uint64_t unverified_vnodes = 0;      // replicated vnodes that no scrub has verified yet
+  uint64_t scrubs_abandoned = 0;       // comparisons that could not be completed
   // Replication backlog: mutations unacknowledged by each vnode's slowest peer, summed over vnodes.
   uint64_t unacknowledged_dots = 0;
   // Replication lag: how far the slowest vnode's stable time is in the past. The stable time is the

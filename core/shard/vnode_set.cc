@@ -264,8 +264,8 @@ void VnodeSet::repeat_home_barriers(std::optional<NodeNumber> returned_peer, vno
   });
 }
 
-void VnodeSet::scrub_all(vnode::Turn& turn) {
-  vnodes_.for_each([&](VnodeTable::Slot& vnode) { vnode.edit().scrub(turn); });
+void VnodeSet::scrub_all(NodeNumber trusted_node, vnode::Turn& turn) {
+  vnodes_.for_each([&](VnodeTable::Slot& vnode) { vnode.edit().scrub(trusted_node, turn); });
 }
 
 void VnodeSet::on_digest(const pb::PeerMessage& message, vnode::Turn& turn) {
@@ -288,7 +288,11 @@ bool VnodeSet::is_converged(const Configuration& configuration) const {
 
 void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) const {
   std::vector<uint16_t> undrained;  // partitions with a vnode that is still draining
+  const uint64_t change_epoch = configuration.quorum_change_epoch();
+  report.has_passed_barrier = change_epoch != 0;
   vnodes_.for_each([&](const vnode::Vnode& vnode) {
+    if (report.has_passed_barrier && vnode.roles().is_serving())
+      report.has_passed_barrier = vnode.state().has_writes_before(change_epoch);
     if (vnode.is_caught_up())
       report.caught_up_vnodes.push_back({vnode.id(), vnode.roles().move_epoch});
     const vnode::SharedState& state = vnode.state();
@@ -341,7 +345,8 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, con
   stats.scrub_ranges = metrics.scrub.matched_ranges;
   stats.scrub_entries = metrics.scrub.matched_entries;
   stats.scrub_differences = metrics.scrub.differences;
-  stats.scrubs_abandoned = metrics.scrub.skipped_peers;
+  stats.scrub_repairs = metrics.scrub.repairs;
+  stats.scrubs_abandoned = metrics.scrub.abandoned;
   stats.delta_messages = metrics.replication.delta_messages;
   stats.delta_keys = metrics.replication.delta_keys;
   stats.delta_bytes = metrics.replication.delta_bytes;
@@ -370,7 +375,13 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, con
     stats.journaled_records += vnode.state().journaled.records().size();
     stats.uncollected_entries += vnode.due_entries();
     stats.scrubbing_vnodes += vnode.is_scrubbing();
+    stats.scrub_unresolved_keys += vnode.features().scrub.unresolved_keys();
     if (!replicates(vnode)) return;
+    if (const uint64_t verified_ms = vnode.state().status.verified_ms; verified_ms != 0) {
+      stats.scrub_age_ms = std::max(stats.scrub_age_ms, now_ms - std::min(now_ms, verified_ms));
+    } else {
+      ++stats.unverified_vnodes;
+    }
     uint64_t max_dots = 0;
     for (const auto& [node, dots] : vnode.unacknowledged_dots()) {
       stats.peers[node].unacknowledged_dots += dots;

@@ -49,7 +49,8 @@ class VnodeSet {
   // Commits the changes that each vnode has accumulated, as one atomic write batch per vnode.
   void flush(vnode::Turn& turn);
   void announce_all(vnode::Turn& turn);  // every vnode sends its replication state to its peers
-  void scrub_all(vnode::Turn& turn);     // every vnode starts comparing its entries with its peers'
+  // Every vnode starts comparing its entries with its peers'. See ScrubCommand.
+  void scrub_all(NodeNumber trusted_node, vnode::Turn& turn);
   // Repeats the barrier (H2) of the homes whose peer has become available again, or of all homes if
   // `returned_peer` is nullopt.
   void repeat_home_barriers(std::optional<NodeNumber> returned_peer, vnode::Turn& turn);

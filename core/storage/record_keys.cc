@@ -1,6 +1,7 @@
 #include "core/storage/record_keys.h"
 
 #include "core/base/big_endian.h"
+#include "core/base/fingerprint.h"
 #include "core/crdt/replica_key.h"
 
 namespace vordb::vnode {
@@ -95,6 +96,12 @@ std::string entry_name(BucketId bucket, std::string_view key, std::string_view s
   std::string name = key_begin(bucket, key);
   name.append(subkey);
   return name;
+}
+
+uint64_t entry_name_hash(std::string_view name) {
+  Fingerprint fingerprint;
+  fingerprint.add(name);
+  return fingerprint.digest().first;
 }
 
 std::string key_begin(BucketId bucket, std::string_view key) {

@@ -66,6 +66,8 @@ std::string record_key(PlacementId id, Table table, std::string_view name);
 
 // Returns the name of an entry: its record key without the placement and table.
 std::string entry_name(BucketId bucket, std::string_view key, std::string_view subkey);
+// A hash of an entry_name(), which is the same on all nodes.
+uint64_t entry_name_hash(std::string_view name);
 // The half-open ranges of the entry names of one key and of one bucket.
 std::string key_begin(BucketId bucket, std::string_view key);
 std::string key_end(BucketId bucket, std::string_view key);

@@ -22,7 +22,6 @@ void Dispatcher::finish_event() {
   vnode.check_invariants();
   features_.write.check_invariants();
   features_.snapshot.check_invariants();
-  features_.scrub.check_invariants();
 }
 
 // Components only queue the tasks that they start, which keeps the calls between them acyclic.
@@ -59,6 +58,7 @@ TaskStatus Dispatcher::run_key_task(KeyTask& task, TaskInput input) {
   if (std::holds_alternative<MergeTask>(task.action)) return merger().merge(task, input);
   if (std::holds_alternative<SweepTask>(task.action))
     return Sweeper(*this).sweep(task, input.read_result);
+  if (std::holds_alternative<RepairTask>(task.action)) return scrubber().repair(task);
   return collector().strip(task, input.read_result);
 }
 
@@ -113,7 +113,6 @@ void Dispatcher::on_durable(CommitGroup& group) {
     handoff().advance();
     home().advance();
   }
-  if (group.is_spill) scrubber().compare_if_due();
   for (const std::string& encoded : group.deferred_messages) {
     pb::PeerMessage message;
     if (message.ParseFromString(encoded)) on_peer_message(message);
@@ -143,9 +142,8 @@ void Dispatcher::on_peer_message(const pb::PeerMessage& message) {
     return;
   }
   if (!StabilityTracker(*this).admit_sender(from)) return;
-  // These requests open a disk snapshot, from which they read the clock and the log (D20).
-  const bool reads_log = message.has_scrub_request() ||
-                         (message.has_snapshot_pull() && message.snapshot_pull().part() == 0);
+  // This request opens a disk snapshot, from which it reads the clock and the log (D20).
+  const bool reads_log = message.has_snapshot_pull() && message.snapshot_pull().part() == 0;
   if (reads_log && !GroupCommitter(*this).require_log_rows()) {
     vnode.uncommitted.newest_group()->deferred_messages.push_back(message.SerializeAsString());
   } else if (message.has_announcement()) {
@@ -273,6 +271,7 @@ void Dispatcher::poll() {
   if (!vnode.is_erased() && home().poll()) announcer().announce_to_all();
   collector().begin_strips();
   snapshot_receiver().poll();
+  if (features_.scrub.is_urgent()) scrubber().compare_if_due();
 }
 
 void Dispatcher::resume_backlog() {

@@ -88,8 +88,8 @@ void Vnode::tick(Turn& turn) {
   run_event(turn, [](Dispatcher& events) { events.tick(); });
 }
 
-void Vnode::scrub(Turn& turn) {
-  if (!state_.is_erased()) dispatcher(turn).scrubber().begin(/*is_urgent=*/true);
+void Vnode::scrub(NodeNumber trusted_node, Turn& turn) {
+  dispatcher(turn).scrubber().begin(/*is_urgent=*/true, trusted_node);
 }
 
 void Vnode::announce_to_all(Turn& turn) { dispatcher(turn).announcer().announce_to_all(); }
@@ -121,7 +121,7 @@ bool Vnode::needs_poll() const {
                          !state_.is_sole_owner();
   return announces || !state_.unstripped_entries.empty() || features_.snapshot.is_fetch_queued() ||
          is_fetching_snapshot() || features_.snapshot.is_sending() || has_backlog() ||
-         features_.home.is_waiting();
+         features_.home.is_waiting() || features_.scrub.is_urgent();
 }
 
 bool Vnode::lags_behind_site(std::span<const NodeNumber> suspected) const {

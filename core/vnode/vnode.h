@@ -1,5 +1,5 @@
 // A vnode (virtual node) stores one node's replica of a partition. It applies mutations, serves
-// reads, replicates and collects garbage according to rules D1 to D20 of
+// reads, replicates and collects garbage according to rules D1 to D22 of
 // docs/internals/replication.md. Buckets with different replication factors use separate vnodes, so
 // a vnode is identified by a *placement*: a partition and a replication factor. The nodes that
 // store a placement are its *owners*. Each owner regularly sends the others an *announcement*,
@@ -19,7 +19,7 @@
 //   home/         decides which owner executes Redis commands
 //   snapshot/     transfers a full copy where gossip is insufficient
 //   gc/           deletes data that no owner needs any more
-//   scrub/        compares entry hashes with other owners
+//   scrub/        compares entries with the other owners, and repairs them
 //   handoff.h     joins and leaves the placement's owners
 //   recovery.h    restores the state at startup
 //
@@ -88,7 +88,8 @@ class Vnode {
   // Makes a home fetch the writes of its peers before it executes further Redis commands (H2).
   void repeat_home_barrier(Turn& turn) { dispatcher(turn).home().repeat(); }
   // Begins a scrub now: compares the data with that of every other owner, using hashes.
-  void scrub(Turn& turn);
+  // See ScrubCommand for `trusted_node`.
+  void scrub(NodeNumber trusted_node, Turn& turn);
   // Records that `hlc` was announced, so that later mutations get a higher timestamp.
   void record_announced(Hlc hlc, const Instant& now) { state_.time.record_announced(hlc, now); }
   // Handles the make_heartbeat() of the peer `from`. Updates the peer's timestamps, or requests a

@@ -151,6 +151,7 @@ absl::Status decode_body(pb::CreateBucketRequest* body, ClientRequest* request) 
 
 absl::Status decode_redis(pb::RedisRequest* body, ClientRequest* request) {
   request->value = std::move(*body->mutable_commands());
+  request->allows_stale = body->any_replica();
   if (request->operation != Operation::kRedisScan) {
     *body->mutable_key() = redis::stored_key(body->key());
     request->returns_data = types::redis_commands_return_data(request->value);
@@ -254,6 +255,7 @@ void to_pb(std::string_view key, ClientReply reply, pb::Response* message) {
       }
       body->set_bucket_id(reply.bucket_id);
       body->set_progress(reply.progress);
+      body->set_replicas_agree(reply.replicas_agree);
       if (reply.next) body->set_next(*std::move(reply.next));
       break;
     }

@@ -42,7 +42,8 @@ inline constexpr std::array<const char*, kLoopEventCount + std::variant_size_v<M
                    "node_stopping",
                    "link_changed",
                    "broadcast",
-                   "broadcast_reply"};
+                   "broadcast_reply",
+                   "scrub_command"};
 static_assert(kEventNames.back() != nullptr, "kEventNames must have an entry for every message");
 
 inline constexpr const char* kActorNames[] = {"membership", "coordinator", "vnode"};

@@ -342,6 +342,14 @@ paths:
       responses:
         "200": { $ref: "#/components/responses/Bucket" }
         default: { $ref: "#/components/responses/Error" }
+    patch:
+      operationId: updateBucket
+      tags: [buckets]
+      summary: Change the quorums or the TTL of a bucket
+      requestBody: { $ref: "#/components/requestBodies/BucketUpdate" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
     delete:
       operationId: deleteBucket
       tags: [buckets]
@@ -369,8 +377,13 @@ paths:
           in: query
           description: Also fail if the node is further behind a reachable site.
           schema: { type: integer, minimum: 0 }
+        - name: draining_status
+          in: query
+          description: The status with which a draining node responds.
+          schema: { type: integer, enum: [404, 503], default: 503 }
       responses:
         "200": { $ref: "#/components/responses/Readiness" }
+        "404": { $ref: "#/components/responses/Readiness" }
         "503": { $ref: "#/components/responses/Readiness" }
         default: { $ref: "#/components/responses/Error" }
   /status:
@@ -513,8 +526,123 @@ paths:
       operationId: startScrub
       tags: [cluster]
       summary: Start anti-entropy and a scrub of the partitions of this node
+      requestBody: { $ref: "#/components/requestBodies/Scrub" }
       responses:
         "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/scrub:
+    get:
+      operationId: getScrub
+      tags: [cluster]
+      summary: Read when the partitions of this node were verified, and the differences
+      responses:
+        "200": { $ref: "#/components/responses/Scrub" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/usage:
+    get:
+      operationId: getUsage
+      tags: [cluster]
+      summary: Estimate the key counts and sizes of all buckets and nodes
+      responses:
+        "200": { $ref: "#/components/responses/Usage" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/slowlog:
+    get:
+      operationId: getSlowLog
+      tags: [cluster]
+      summary: List the latest slow requests of all nodes
+      responses:
+        "200": { $ref: "#/components/responses/SlowLog" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/reset-slowlog:
+    post:
+      operationId: resetSlowLog
+      tags: [cluster]
+      summary: Empty the slow log of this node
+      requestBody: { $ref: "#/components/requestBodies/SlowLogReset" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/hot-keys:
+    get:
+      operationId: getHotKeys
+      tags: [cluster]
+      summary: List the most requested keys of all nodes
+      responses:
+        "200": { $ref: "#/components/responses/HotKeys" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/find-largest-keys:
+    post:
+      operationId: findLargestKeys
+      tags: [cluster]
+      summary: Start a search for the largest keys of this node
+      responses:
+        "200": { $ref: "#/components/responses/LargestKeys" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/largest-keys:
+    get:
+      operationId: getLargestKeys
+      tags: [cluster]
+      summary: Read the result of the latest search
+      responses:
+        "200": { $ref: "#/components/responses/LargestKeys" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/clients:
+    get:
+      operationId: getClients
+      tags: [cluster]
+      summary: List the client connections of this node
+      responses:
+        "200": { $ref: "#/components/responses/Clients" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/slow-clients:
+    get:
+      operationId: getSlowClients
+      tags: [cluster]
+      summary: List the slow clients of all nodes
+      responses:
+        "200": { $ref: "#/components/responses/Clients" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/close-client:
+    post:
+      operationId: closeClient
+      tags: [cluster]
+      summary: Close a client connection of this node
+      requestBody: { $ref: "#/components/requestBodies/ClientId" }
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/drain:
+    post:
+      operationId: drainNode
+      tags: [cluster]
+      summary: Report that this node is not ready, and hand over its Redis keys
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/resume:
+    post:
+      operationId: resumeNode
+      tags: [cluster]
+      summary: Cancel draining
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/compact:
+    post:
+      operationId: startCompaction
+      tags: [cluster]
+      summary: Start a compaction of the store of this node
+      responses:
+        "200": { $ref: "#/components/responses/Done" }
+        default: { $ref: "#/components/responses/Error" }
+  /admin/compaction:
+    get:
+      operationId: getCompaction
+      tags: [cluster]
+      summary: Read the progress of the latest compaction
+      responses:
+        "200": { $ref: "#/components/responses/Compaction" }
         default: { $ref: "#/components/responses/Error" }
   /admin/keep-recording:
     post:
@@ -668,6 +796,16 @@ components:
     NewBucket:
       required: true
       content: { application/json: { schema: { $ref: "#/components/schemas/NewBucketBody" } } }
+    BucketUpdate:
+      required: true
+      content: { application/json: { schema: { $ref: "#/components/schemas/BucketUpdateBody" } } }
+    Scrub:
+      content: { application/json: { schema: { $ref: "#/components/schemas/ScrubBody" } } }
+    SlowLogReset:
+      content: { application/json: { schema: { $ref: "#/components/schemas/SlowLogResetBody" } } }
+    ClientId:
+      required: true
+      content: { application/json: { schema: { $ref: "#/components/schemas/ClientIdBody" } } }
     Plan:
       required: true
       content: { application/json: { schema: { $ref: "#/components/schemas/PlanBody" } } }
@@ -804,6 +942,27 @@ components:
     Repair:
       description: The statistics.
       content: { application/json: { schema: { $ref: "#/components/schemas/Repair" } } }
+    Scrub:
+      description: The scrub status.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Scrub" } } }
+    Usage:
+      description: The estimates.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Usage" } } }
+    SlowLog:
+      description: The requests, newest first.
+      content: { application/json: { schema: { $ref: "#/components/schemas/SlowLog" } } }
+    HotKeys:
+      description: The keys, hottest first.
+      content: { application/json: { schema: { $ref: "#/components/schemas/HotKeys" } } }
+    LargestKeys:
+      description: The keys found so far, largest first.
+      content: { application/json: { schema: { $ref: "#/components/schemas/LargestKeys" } } }
+    Clients:
+      description: The connections.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Clients" } } }
+    Compaction:
+      description: The progress.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Compaction" } } }
     Plan:
       description: The predicted effect.
       content: { application/json: { schema: { $ref: "#/components/schemas/Plan" } } }
@@ -827,7 +986,7 @@ components:
     NodeState:
       type: string
       enum: [running, leaving, starting, founding, joining, left, quarantined, disk_stalled, copy, displaced,
-        site_incomplete, lagging]
+        site_incomplete, lagging, draining]
     Severity: { type: string, enum: [ok, warning, critical] }
     ValueBody:
       type: object
@@ -855,6 +1014,28 @@ components:
         write_quorum: { type: integer, minimum: 0, maximum: 9 }
         read_quorum: { type: integer, minimum: 0, maximum: 9 }
         consistency: { type: string, enum: [eventual, session, consistent, paranoid] }
+    BucketUpdateBody:
+      type: object
+      properties:
+        write_quorum: { type: integer, minimum: 1, maximum: 9 }
+        read_quorum: { type: integer, minimum: 1, maximum: 9 }
+        consistency: { type: string, enum: [eventual, session, consistent, paranoid] }
+        ttl_seconds: { type: integer, format: int64, minimum: 0, maximum: 3153600000 }
+        accept_loss: { type: boolean }
+    ScrubBody:
+      type: object
+      properties:
+        trust: { type: string, description: The member whose copies replace all that differ. }
+        accept_loss: { type: boolean }
+    SlowLogResetBody:
+      type: object
+      properties:
+        threshold_ms: { type: integer, minimum: 0, maximum: 86400000 }
+    ClientIdBody:
+      type: object
+      required: [id]
+      properties:
+        id: { type: integer, format: int64 }
     PlanBody:
       type: object
       required: [change]
@@ -1153,7 +1334,7 @@ components:
       type: object
       required: [unacknowledged_dots, convergence_lag_ms, delta_messages_sent, delta_keys_sent, delta_bytes_sent,
         repair_keys_sent, repair_bytes_sent, read_repairs, due_entries, scrubs_under_way, scrubs_given_up,
-        scrub_ranges_equal, scrub_entries_equal, scrub_ranges_different, corrupt_vnodes]
+        scrub_ranges_equal, scrub_entries_equal, scrub_ranges_different, scrub_repairs, corrupt_vnodes]
       properties:
         unacknowledged_dots: { type: integer, format: int64 }
         convergence_lag_ms: { type: integer, format: int64 }
@@ -1169,7 +1350,163 @@ components:
         scrub_ranges_equal: { type: integer, format: int64 }
         scrub_entries_equal: { type: integer, format: int64 }
         scrub_ranges_different: { type: integer, format: int64 }
+        scrub_repairs: { type: integer, format: int64 }
         corrupt_vnodes: { type: integer, format: int64 }
+    ReportedKey: { type: string, nullable: true, description: Null unless the user may read the bucket. }
+    Scrub:
+      type: object
+      required: [time_ms, partitions, differences]
+      properties:
+        time_ms: { type: integer, format: int64 }
+        partitions: { type: array, items: { $ref: "#/components/schemas/ScrubbedPartition" } }
+        differences: { type: array, items: { $ref: "#/components/schemas/Difference" } }
+    ScrubbedPartition:
+      type: object
+      required: [partition, replication_n, verified_ms, running]
+      properties:
+        partition: { type: integer, format: int64 }
+        replication_n: { type: integer, format: int64 }
+        verified_ms: { type: integer, format: int64, nullable: true }
+        running: { type: boolean }
+    Difference:
+      type: object
+      required: [time_ms, partition, bucket, key, state, nodes]
+      properties:
+        time_ms: { type: integer, format: int64 }
+        partition: { type: integer, format: int64 }
+        bucket: { type: string }
+        key: { $ref: "#/components/schemas/ReportedKey" }
+        key_base64: { type: string }
+        state: { type: string, enum: [repaired, repairing, unresolved] }
+        nodes: { type: array, items: { type: string } }
+    Usage:
+      type: object
+      required: [buckets, nodes, missing]
+      properties:
+        buckets: { type: array, items: { $ref: "#/components/schemas/BucketUsage" } }
+        nodes: { type: array, items: { $ref: "#/components/schemas/NodeUsage" } }
+        missing: { type: array, items: { type: string } }
+    BucketUsage:
+      type: object
+      required: [name, keys, expiring_keys, bytes, exact, nodes]
+      properties:
+        name: { type: string }
+        keys: { type: integer, format: int64, nullable: true }
+        expiring_keys: { type: integer, format: int64, nullable: true }
+        bytes: { type: integer, format: int64, nullable: true }
+        exact: { type: boolean }
+        nodes: { type: array, items: { $ref: "#/components/schemas/NodeUsage" } }
+        pending: { $ref: "#/components/schemas/PendingQuorums" }
+    PendingQuorums:
+      type: object
+      required: [write_quorum, read_quorum]
+      properties:
+        write_quorum: { type: integer }
+        read_quorum: { type: integer }
+    NodeUsage:
+      type: object
+      required: [node_id, keys, bytes]
+      properties:
+        node_id: { type: string }
+        keys: { type: integer, format: int64 }
+        bytes: { type: integer, format: int64 }
+        disk_bytes: { type: integer, format: int64 }
+        age_ms: { type: integer, format: int64 }
+    SlowLog:
+      type: object
+      required: [threshold_ms, requests, missing]
+      properties:
+        threshold_ms: { type: integer, format: int64 }
+        requests: { type: array, items: { $ref: "#/components/schemas/SlowRequest" } }
+        missing: { type: array, items: { type: string } }
+    SlowRequest:
+      type: object
+      required: [time_ms, duration_us, queue_us, disk_us, replicas_us, client_id, node_id, operation, status,
+        protocol, address, client_name, user, bucket, key]
+      properties:
+        time_ms: { type: integer, format: int64 }
+        duration_us: { type: integer, format: int64 }
+        queue_us: { type: integer, format: int64 }
+        disk_us: { type: integer, format: int64 }
+        replicas_us: { type: integer, format: int64 }
+        client_id: { type: integer, format: int64 }
+        node_id: { type: string }
+        operation: { type: string }
+        status: { type: string }
+        protocol: { type: string }
+        address: { type: string }
+        client_name: { type: string }
+        user: { type: string }
+        bucket: { type: string }
+        key: { $ref: "#/components/schemas/ReportedKey" }
+        key_base64: { type: string }
+    HotKeys:
+      type: object
+      required: [keys, missing]
+      properties:
+        keys: { type: array, items: { $ref: "#/components/schemas/HotKey" } }
+        missing: { type: array, items: { type: string } }
+    HotKey:
+      type: object
+      required: [bucket, key, requests_per_s, writes_per_s, nodes]
+      properties:
+        bucket: { type: string }
+        key: { $ref: "#/components/schemas/ReportedKey" }
+        key_base64: { type: string }
+        requests_per_s: { type: number }
+        writes_per_s: { type: number }
+        nodes: { type: array, items: { type: string } }
+    LargestKeys:
+      type: object
+      required: [running, progress, keys]
+      properties:
+        running: { type: boolean }
+        progress: { type: number }
+        keys: { type: array, items: { $ref: "#/components/schemas/LargeKey" } }
+    LargeKey:
+      type: object
+      required: [bucket, key, bytes, entries, exact]
+      properties:
+        bucket: { type: string }
+        key: { $ref: "#/components/schemas/ReportedKey" }
+        key_base64: { type: string }
+        bytes: { type: integer, format: int64 }
+        entries: { type: integer, format: int64 }
+        exact: { type: boolean }
+    Clients:
+      type: object
+      required: [clients]
+      properties:
+        clients: { type: array, items: { $ref: "#/components/schemas/Client" } }
+        missing: { type: array, items: { type: string } }
+    Client:
+      type: object
+      required: [address, protocol, user, name, id, age_ms, idle_ms, requests, slow_requests, unsent_bytes,
+        received_bytes, sent_bytes]
+      properties:
+        node_id: { type: string }
+        address: { type: string }
+        protocol: { type: string }
+        user: { type: string }
+        name: { type: string }
+        id: { type: integer, format: int64 }
+        age_ms: { type: integer, format: int64 }
+        idle_ms: { type: integer, format: int64 }
+        requests: { type: integer, format: int64 }
+        slow_requests: { type: integer, format: int64 }
+        unsent_bytes: { type: integer, format: int64 }
+        received_bytes: { type: integer, format: int64 }
+        sent_bytes: { type: integer, format: int64 }
+    Compaction:
+      type: object
+      required: [running, compacted_families, families, bytes_before, bytes_after]
+      properties:
+        running: { type: boolean }
+        compacted_families: { type: integer, format: int64 }
+        families: { type: integer, format: int64 }
+        bytes_before: { type: integer, format: int64 }
+        bytes_after: { type: integer, format: int64 }
+        failure: { type: string }
     Plan:
       type: object
       required: [change, node_id, partitions_moved, replicas_moved, members, warnings, obstacles]
@@ -1194,7 +1531,7 @@ components:
       properties:
         ok: { type: boolean }
         action: { type: string }
-        unconfirmed: { type: array, items: { type: string }, description: "Members that have not confirmed a user change." }
+        unconfirmed: { type: array, items: { type: string }, description: "Members that have not confirmed the change." }
         directory: { type: string, description: "The path of a kept flight recording on the node's host." }
         warnings: { type: array, items: { type: string } }
     Users:

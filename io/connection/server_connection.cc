@@ -31,12 +31,42 @@ ServerConnection::ServerConnection(Socket socket, std::shared_ptr<SharedServerSt
     : socket_(std::move(socket)),
       shared_(std::move(shared)),
       last_active_us_(steady_us()),
-      slot_id_(slot_id) {}
+      slot_id_(slot_id) {
+  record_.id = activity().new_client_id();
+  record_.protocol = shared_->protocol;
+  record_.address = socket_.remote_endpoint();
+  record_.connected_us = last_active_us_;
+  record_.last_active_us.set(last_active_us_);
+  record_.user.set(login_.user());
+}
 
 void ServerConnection::start() {
   shared_->metrics.on_connection_opened(shared_->protocol, is_plaintext_);
+  record_.close = [&loop = shared_->loop, weak = weak_from_this()] {
+    boost::asio::post(loop, [weak] {
+      if (const std::shared_ptr<ServerConnection> connection = weak.lock()) connection->close();
+    });
+  };
+  activity().add_client(record_);
   read();
   update_pool_entry();
+}
+
+void ServerConnection::record_slow_request(const CompletedRequest& request, uint64_t duration_us) {
+  const OperationRow& row = row_of(request.operation);
+  pb::SlowRequestReport report;
+  report.set_duration_us(duration_us);
+  report.set_disk_us(std::min(request.timing.local_us, duration_us));
+  report.set_replicas_us(std::min(request.timing.remote_us, duration_us - report.disk_us()));
+  report.set_operation(request.name.empty() ? row.name : std::string(request.name));
+  report.set_status(kStatusNames[int(request.status)]);
+  report.set_bucket(request.bucket.empty() && row.is_key_op
+                        ? row_of(row.type).default_bucket
+                        : std::string(request.bucket.substr(0, kMaxBucketNameBytes)));
+  report.set_key(std::string(request.key.substr(0, kMaxReportedKeyBytes)));
+  report.set_user_id(request.user);
+  record_.slow_requests.add(1);
+  activity().record_slow_request(record_, std::move(report));
 }
 
 bool ServerConnection::try_admit() {
@@ -87,6 +117,9 @@ void ServerConnection::make_progress() {
   flush();
   read();
   flush();  // prepare_read() may have produced an error response
+  record_.user.set(login_.user());
+  record_.last_active_us.set(last_active_us_);
+  record_.unsent_bytes.set(unsent_bytes());
   update_pool_entry();
   // A request that is incomplete at the end of the input gets no response.
   const bool ended = close_when_done_ || no_more_input_;
@@ -128,6 +161,7 @@ void ServerConnection::on_read(error_code error, size_t bytes) {
     no_more_input_ = has_client_closed_ = true;
   } else {
     in_.commit(bytes);
+    record_.received_bytes.add(bytes);
     last_active_us_ = steady_us();
   }
   make_progress();
@@ -164,6 +198,7 @@ void ServerConnection::on_written(error_code error) {
     std::string().swap(write_buffer_);
   if (is_closed_ || shared_->is_stopped) return release_if_unused();
   on_sent(bytes);
+  record_.sent_bytes.add(bytes);
   if (error && login_.is_restricted()) return close();
   is_disconnected_ |= bool(error);
   last_active_us_ = steady_us();
@@ -212,6 +247,7 @@ void ServerConnection::close() {
   if (!is_closed_) {
     is_closed_ = true;
     socket_.close();
+    activity().remove_client(record_);
     update_pool_entry();
     shared_->metrics.on_connection_closed(shared_->protocol, is_plaintext_);
     on_closed();

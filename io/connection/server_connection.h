@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "core/wire/client_codec.h"
@@ -17,6 +18,7 @@
 #include "io/net/lingering_closer.h"
 #include "io/net/reply_ring.h"
 #include "io/net/resume_queue.h"
+#include "io/net/steady_time.h"
 
 namespace vordb::io {
 
@@ -131,8 +133,32 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   void submit(uint32_t number, ClientRequest&& request) {
     request.client = to_client_id({shared_->protocol, slot_id_.slot, slot_id_.generation, number});
     request.connection = to_connection_id(request.client);
+    if (RequestSampler& sampler = shared_->access.key_sampler; sampler.is_due()) {
+      const uint64_t now_us = steady_us();
+      activity().record_key_request(request, sampler.take_weight(now_us), now_us);
+    }
     shared_->backend.submit(std::move(request));
   }
+
+  // Describes a completed request, for the metrics and the slow log.
+  struct CompletedRequest {
+    Operation operation;
+    RequestStatus status;
+    uint64_t start_us;
+    UserId user;
+    RequestTiming timing;
+    std::string_view bucket;  // empty: the operation's default bucket
+    std::string_view key;
+    std::string_view name = {};  // replaces the name of `operation`
+  };
+  void record_request(const CompletedRequest& request) {
+    const uint64_t duration_us = steady_us() - request.start_us;
+    shared_->metrics.record_request(request.operation, shared_->protocol, request.status,
+                                    duration_us);
+    record_.requests.add(1);
+    if (duration_us >= activity().slow_threshold_us()) record_slow_request(request, duration_us);
+  }
+  NodeActivity& activity() const { return *shared_->access.activity; }
   // Call this last in complete(): it schedules the write, and may destroy a closed connection.
   void after_complete();
   void flush();
@@ -158,6 +184,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   Socket socket_;
   const std::shared_ptr<SharedServerState> shared_;
   Login login_{shared_->access.authenticator, shared_->access.audit, socket_.remote_address()};
+  ClientRecord record_;
   FrameBuffer in_;
   std::string out_;               // responses to write
   uint64_t in_flight_bytes_ = 0;  // total size of the requests in flight
@@ -174,6 +201,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
  private:
   static constexpr uint64_t kMinEvictionBytes = 8 << 10;
 
+  void record_slow_request(const CompletedRequest& request, uint64_t duration_us);
   bool can_evict(uint64_t now_us) const;
   void read();
   void on_read(boost::system::error_code error, size_t bytes);

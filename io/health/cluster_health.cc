@@ -75,6 +75,7 @@ class HealthEvaluator {
     check_majority();
     check_sites();
     check_handoff();
+    check_quorum_changes();
     check_replication();
     check_clocks();
     check_versions();
@@ -257,11 +258,16 @@ class HealthEvaluator {
       if (health_.members.size() == 1) mark_critical();
     }
     if (report.scrub_differences() > 0) {
-      warn("replicas", name,
-           fmt::format("A scrub on {} found {} with different contents on another replica.", name,
-                       count_of(report.scrub_differences(), "key range")),
-           "Check the disks and memory of the members, and take a backup: `vordb-cli dump -o "
-           "FILE`. Restarting the node clears this warning.");
+      warn(
+          "replicas", name,
+          fmt::format("A scrub on {} found {} whose replicas differ and cannot be repaired safely.",
+                      name, count_of(report.scrub_differences(), "key")),
+          "Run `vordb-cli scrub status` on that node, and check the disks and memory of the "
+          "members.");
+    }
+    if (report.is_draining() && report.is_serving()) {
+      warn("members", name, name + " is draining, and reports that it is not ready.",
+           "Restart it, or run `vordb-cli drain --cancel` on it.");
     }
   }
 
@@ -408,6 +414,20 @@ class HealthEvaluator {
       }
     }
     for (auto& [sites, lag] : worst) health_.site_links.push_back({sites.first, std::move(lag)});
+  }
+
+  void check_quorum_changes() {
+    for (const auto& [id, bucket] : input_.configuration.buckets) {
+      if (!bucket.change) continue;
+      const QuorumChange& change = *bucket.change;
+      warn(
+          "replicas", "",
+          fmt::format("The quorums of the bucket {} are changing from W={}, R={} to W={}, R={}.",
+                      bucket.config.name, change.from.write, change.from.read, change.to.write,
+                      change.to.read),
+          "The change completes once every member is running and has all earlier writes. To cancel "
+          "it, set the old quorums with `vordb-cli bucket update`.");
+    }
   }
 
   void check_handoff() {

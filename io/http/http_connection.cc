@@ -171,7 +171,8 @@ bool HttpConnection::validate_head() {
   is_over_limit_ = !login_.is_restricted() && !try_admit();
   // Decided before the body is parsed, so that trailers cannot change it.
   keep_alive_ = head.version() >= 11 && parser.request.keep_alive() &&
-                !login_.has_failed_too_often() && !is_over_limit_;
+                !login_.has_failed_too_often() && !is_over_limit_ &&
+                activity().draining_since_us() == 0;
   parser.head_accepted = true;
   parser.request.eager(true);
   continue_pending_ = !parser.request.is_done() && expects_continue(head) && in_.unread().empty();
@@ -278,9 +279,9 @@ bool HttpConnection::complete(uint32_t number, ClientReply&& reply) {
   login_.audit_reply(pending.user, pending.echo.operation, pending.echo.bucket, &reply);
   if (pending.count_in_metrics) {
     const HttpEcho& echo = pending.echo;
-    shared_->metrics.record_request(
-        operation_for_metrics(echo.operation, echo.by_bucket_type, reply), Protocol::kHttp,
-        classify_reply(reply), steady_us() - pending.start_us);
+    record_request({operation_for_metrics(echo.operation, echo.by_bucket_type, reply),
+                    classify_reply(reply), pending.start_us, pending.user, reply.timing,
+                    echo.bucket, echo.key});
   }
   last_active_us_ = steady_us();
   respond(number, is_closed_ ? HttpResponse{} : to_http(pending.echo, std::move(reply)));
@@ -338,7 +339,17 @@ bool HttpConnection::check_request_timeout(uint64_t now_us) {
 
 namespace {
 
-std::string changed_object(const ClusterChange& change) {
+std::string changed_object(const HttpRoute& routed) {
+  const ClusterChange& change = routed.change;
+  if (routed.number) return std::to_string(*routed.number);
+  if (change.kind == ClusterChange::Kind::kBucket) {
+    const BucketUpdate& update = change.bucket;
+    std::string text = update.name;
+    if (update.write_quorum != 0) text += " write_quorum=" + std::to_string(update.write_quorum);
+    if (update.read_quorum != 0) text += " read_quorum=" + std::to_string(update.read_quorum);
+    if (update.ttl_seconds) text += " ttl_seconds=" + std::to_string(*update.ttl_seconds);
+    return text;
+  }
   if (change.kind != ClusterChange::Kind::kUser)
     return change.node + (change.accept_loss ? " accept_loss" : "");
   std::map<std::string, uint32_t> merged;
@@ -388,7 +399,7 @@ AdminCallback<AdminOutcome> HttpConnection::audited_callback(const char* action)
         return to_http(result, action);
       });
   AuditEntry entry =
-      login_.audit_entry(login_.user(), admin_route_->action, changed_object(admin_route_->change));
+      login_.audit_entry(login_.user(), admin_route_->action, changed_object(*admin_route_));
   return [callback, entry, name = admin_route_->change.user.name,
           &audit = shared_->access.audit](AdminOutcome result) mutable {
     entry.outcome = result.error ? audit_outcome(*result.error) : "ok";
@@ -402,7 +413,8 @@ AdminCallback<AdminOutcome> HttpConnection::audited_callback(const char* action)
 void HttpConnection::start_admin_call() {
   admin_call_started_ = true;
   HttpRoute& routed = *admin_route_;
-  if (const auto error = login_.authorize(required_permission(*routed.admin), routed.action))
+  if (const auto error = login_.authorize(required_permission(*routed.admin), routed.action,
+                                          routed.change.bucket.name))
     return on_admin_response(to_http(*error));
   NodeAdmin& admin = http_.admin;
   const auto as_http = [](const auto& result) { return to_http(result); };
@@ -410,18 +422,8 @@ void HttpConnection::start_admin_call() {
     case AdminCall::kStatus:
       return admin.status(response_callback<NodeStatus>(as_http));
     case AdminCall::kReadiness:
-      return admin.status(
-          response_callback<NodeStatus>([max_lag_ms = routed.max_lag_ms](const NodeStatus& status) {
-            return readiness_response(status, max_lag_ms);
-          }));
     case AdminCall::kHealthProbe:
-      return admin.status(
-          response_callback<NodeStatus>([max_lag_ms = routed.max_lag_ms](const NodeStatus& status) {
-            HttpResponse response = readiness_response(status, max_lag_ms);
-            response.body.clear();
-            response.allow = "GET";
-            return response;
-          }));
+      return start_probe();
     case AdminCall::kHealth:
       return admin.health(response_callback<ClusterHealth>(as_http));
     case AdminCall::kStaticFile:
@@ -438,14 +440,17 @@ void HttpConnection::start_admin_call() {
       return on_admin_response(to_http(shared_->access.authenticator.configuration().users));
     case AdminCall::kPlanChange:
       return admin.preview_change(std::move(routed.plan), response_callback<PlanInfo>(as_http));
+    case AdminCall::kUpdateBucket:
     case AdminCall::kChangeCluster:
       return admin.change_cluster(routed.change, audited_callback(""));
     case AdminCall::kStartScrub:
-      return admin.start_scrub(audited_callback("full_sync_triggered"));
+      return admin.start_scrub(routed.change.node, audited_callback("full_sync_triggered"));
     case AdminCall::kSaveRecording:
       return admin.save_recording(audited_callback("recording_kept"));
     case AdminCall::kMetrics:
       break;
+    default:
+      return start_activity_call();
   }
   if (!http_.options.metrics_enabled) {
     return on_admin_response(http_error(404, "not_found", "metrics are disabled"));
@@ -455,6 +460,66 @@ void HttpConnection::start_admin_call() {
     response.content_type = "text/plain; version=0.0.4; charset=utf-8";
     response.body = text;
     return response;
+  }));
+}
+
+void HttpConnection::start_probe() {
+  const HttpRoute& routed = *admin_route_;
+  http_.admin.status(response_callback<NodeStatus>(
+      [activity = shared_->access.activity, max_lag_ms = routed.max_lag_ms,
+       draining_status = routed.draining_status,
+       has_body = routed.admin == AdminCall::kReadiness](const NodeStatus& status) {
+        HttpResponse response = readiness_response(status, max_lag_ms, draining_status);
+        if (response.status == 200) activity->record_probe(Protocol::kHttp, steady_us());
+        if (has_body) return response;
+        response.body.clear();
+        response.allow = "GET";
+        return response;
+      }));
+}
+
+// Executes the admin calls that concern the stored data and the activity of clients.
+void HttpConnection::start_activity_call() {
+  NodeAdmin& admin = http_.admin;
+  const AdminCall call = *admin_route_->admin;
+  const std::optional<uint64_t> number = admin_route_->number;
+  const UserId user = login_.user();
+  const auto for_user = [user](const auto& result) { return to_http(result, user); };
+  switch (call) {
+    case AdminCall::kScrubStatus:
+      return admin.scrub_status(response_callback<ScrubInfo>(for_user));
+    case AdminCall::kLargestKeys:
+    case AdminCall::kFindLargestKeys:
+      return admin.largest_keys(call == AdminCall::kFindLargestKeys,
+                                response_callback<LargestKeys>(for_user));
+    case AdminCall::kCompactionStatus:
+      return admin.compaction(
+          /*start=*/false,
+          response_callback<CompactionStatus>([](const auto& status) { return to_http(status); }));
+    case AdminCall::kCompact:
+      return admin.compaction(/*start=*/true, [done = audited_callback("compaction_started")](
+                                                  const CompactionStatus&) { done({}); });
+    case AdminCall::kListClients:
+      return on_admin_response(
+          clients_response(activity().clients(), shared_->access.authenticator.configuration()));
+    case AdminCall::kCloseClient:
+      if (activity().close_client(*number)) return audited_callback("client_closed")({});
+      return on_admin_response(http_error(404, "not_found",
+                                          "this node has no client with the ID " +
+                                              std::to_string(*number) +
+                                              "; IDs are specific to a node"));
+    case AdminCall::kResetSlowLog:
+      if (number) activity().set_slow_threshold_us(*number * 1000);
+      activity().reset_slow_log();
+      return audited_callback("slowlog_reset")({});
+    default:
+      break;
+  }
+  admin.member_reports(response_callback<MemberReports>([call, user](const MemberReports& members) {
+    return call == AdminCall::kUsage     ? usage_response(members)
+           : call == AdminCall::kSlowLog ? slow_log_response(members, user)
+           : call == AdminCall::kHotKeys ? hot_keys_response(members, user)
+                                         : slow_clients_response(members);
   }));
 }
 

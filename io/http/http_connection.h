@@ -79,6 +79,8 @@ class HttpConnection final : public PipelinedConnection<PendingHttpRequest> {
   void on_parse_error(boost::system::error_code error);
   void handle_request();
   void start_admin_call();
+  void start_probe();
+  void start_activity_call();
   void on_admin_response(const HttpResponse& response);
   void respond(uint32_t number, const HttpResponse& response);
   void reject_and_close(const HttpResponse& response);

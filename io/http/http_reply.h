@@ -34,6 +34,18 @@ HttpResponse to_http(const PlanInfo& plan);
 // A nonempty `action` is included in the response if the command succeeded.
 HttpResponse to_http(const AdminOutcome& outcome, const std::string& action);
 // The response to /readyz: 200 if the node is serving, otherwise 503 with the reason.
-HttpResponse readiness_response(const NodeStatus& status, uint64_t max_lag_ms = UINT64_MAX);
+HttpResponse readiness_response(const NodeStatus& status, uint64_t max_lag_ms = UINT64_MAX,
+                                int draining_status = 503);
+
+// The responses below omit the keys that `user` may not read.
+HttpResponse usage_response(const MemberReports& members);
+HttpResponse slow_log_response(const MemberReports& members, UserId user);
+HttpResponse hot_keys_response(const MemberReports& members, UserId user);
+HttpResponse slow_clients_response(const MemberReports& members);
+HttpResponse clients_response(const std::vector<pb::ClientReport>& clients,
+                              const Configuration& configuration);
+HttpResponse to_http(const LargestKeys& largest, UserId user);
+HttpResponse to_http(const ScrubInfo& scrub, UserId user);
+HttpResponse to_http(const CompactionStatus& compaction);
 
 }  // namespace vordb::io

@@ -105,7 +105,14 @@ HttpResponse to_http(const NodeStatus& status) {
   return json_response(200, body);
 }
 
-HttpResponse readiness_response(const NodeStatus& status, uint64_t max_lag_ms) {
+HttpResponse readiness_response(const NodeStatus& status, uint64_t max_lag_ms,
+                                int draining_status) {
+  if (status.is_draining && status.is_serving) {
+    return json_response(draining_status, {{"ready", false},
+                                           {"status", status.state},
+                                           {"alone", status.is_isolated},
+                                           {"reason", status.reason}});
+  }
   // An unreachable site does not count, because every site must keep serving on its own.
   for (const SiteLag& other : status.other_sites) {
     if (!status.is_serving || !other.is_reachable || other.lag_ms <= max_lag_ms) continue;

@@ -97,8 +97,14 @@ HttpRoute route_buckets(HttpRequest& request, ClientCodec& codec) {
     return route_data(std::move(target), request, codec);
   }
   if (path.size() != 2 || path[1].empty()) return route_not_found();
+  if (request.method == "PATCH") {
+    const std::string problem =
+        check_parameters(request.target, {}) + check_no_idempotency_key(request);
+    return problem.empty() ? route_update_bucket(path[1], request)
+                           : immediate_response(http_error(400, "bad_request", problem));
+  }
   if (request.method != "GET" && request.method != "DELETE")
-    return method_not_allowed("GET, DELETE");
+    return method_not_allowed("GET, PATCH, DELETE");
   target.operation = request.method == "GET" ? Operation::kGetBucket : Operation::kDeleteBucket;
   target.bucket = path[1];
   return route_data(std::move(target), request, codec);
@@ -119,8 +125,7 @@ HttpRoute route_method(HttpRequest& request, ClientCodec& codec) {
   std::string problem = is_command ? check_parameters(request.target, {}) : "";
   if (problem.empty() && is_command && routed.admin != AdminCall::kPlanChange)
     problem = check_no_idempotency_key(request);
-  if (problem.empty() && (!is_command || routed.admin == AdminCall::kStartScrub))
-    problem = check_no_fields(request.body);
+  if (problem.empty() && !is_command) problem = check_no_fields(request.body);
   if (!problem.empty()) return immediate_response(http_error(400, "bad_request", problem));
   if (routed.admin) routed.action = absl::StrJoin(path, "/");
   return routed;

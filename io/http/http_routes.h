@@ -24,6 +24,19 @@ enum class AdminCall : uint8_t {
   kHandoffStatus,
   kRepairStatus,
   kListUsers,
+  kScrubStatus,
+  kUsage,
+  kSlowLog,
+  kResetSlowLog,
+  kHotKeys,
+  kSlowClients,
+  kListClients,
+  kCloseClient,
+  kLargestKeys,
+  kFindLargestKeys,
+  kCompactionStatus,
+  kCompact,
+  kUpdateBucket,
   kStartScrub,     // compares this node's data with the other replicas
   kSaveRecording,  // saves the current flight recording
   kPlanChange,     // previews a membership change
@@ -39,10 +52,12 @@ struct HttpRoute {
   std::optional<ClientRequest> data;  // the caller sets the client and user
   std::optional<AdminCall> admin;
 
-  std::string action;                // for admin calls: the path without its leading slash
-  ClusterChange change;              // for kChangeCluster
-  PlanRequest plan;                  // for kPlanChange
+  std::string action;    // for admin calls: the path without its leading slash
+  ClusterChange change;  // for kChangeCluster and kUpdateBucket; kStartScrub: the trusted node
+  PlanRequest plan;      // for kPlanChange
   uint64_t max_lag_ms = UINT64_MAX;  // for kReadiness: the tolerated lag behind reachable sites
+  int draining_status = 503;         // for kReadiness
+  std::optional<uint64_t> number;    // kCloseClient: the ID; kResetSlowLog: the threshold in ms
   HttpEcho echo;                     // for data requests
   // Whether the request metrics count this request, under echo.operation. This can be true even if
   // the request was rejected.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
 #include "core/base/host_port.h"
 #include "io/access/secret_file.h"
 #include "io/http/http_routes_data.h"
@@ -76,6 +77,14 @@ std::optional<std::string> parse_subject(JsonFieldParser& fields, bool is_option
   return std::nullopt;
 }
 
+std::optional<std::string> parse_accept_loss(JsonFieldParser& fields, ClusterChange& change) {
+  const JsonFieldParser::Field* accept = fields.find("accept_loss");
+  if (accept && accept->kind != JsonFieldParser::Kind::kBool)
+    return "accept_loss must be true or false";
+  change.accept_loss = accept && accept->integer != 0;
+  return std::nullopt;
+}
+
 // Routes a membership change. Leave and force apply to this node by default.
 HttpRoute route_change(Kind kind, HttpRequest& request) {
   JsonFieldParser fields({"node_id", "site", "keep", "accept_loss"});
@@ -86,11 +95,7 @@ HttpRoute route_change(Kind kind, HttpRequest& request) {
   HttpRoute routed = make_change_route(kind, "");
   if (const auto problem = parse_subject(fields, defaults_to_self, routed.change))
     return bad_request(*problem);
-  if (const JsonFieldParser::Field* accept = fields.find("accept_loss")) {
-    if (accept->kind != JsonFieldParser::Kind::kBool)
-      return bad_request("accept_loss must be true or false");
-    routed.change.accept_loss = accept->integer != 0;
-  }
+  if (const auto problem = parse_accept_loss(fields, routed.change)) return bad_request(*problem);
   return routed;
 }
 
@@ -187,6 +192,53 @@ HttpRoute route_users(HttpRequest& request) {
   return route_not_found();
 }
 
+// Reads an optional integer field. Returns the problem, if any.
+std::optional<std::string> parse_integer_field(JsonFieldParser& fields, const char* name,
+                                               int64_t min, int64_t max,
+                                               std::optional<uint64_t>& value) {
+  const JsonFieldParser::Field* field = fields.find(name);
+  if (!field) return std::nullopt;
+  if (field->kind != JsonFieldParser::Kind::kInteger || field->integer < min ||
+      field->integer > max)
+    return absl::StrCat(name, " must be an integer from ", min, " to ", max);
+  value = uint64_t(field->integer);
+  return std::nullopt;
+}
+
+HttpRoute route_scrub(HttpRequest& request) {
+  JsonFieldParser fields({"trust", "accept_loss"});
+  HttpRoute routed = make_admin_route(AdminCall::kStartScrub);
+  std::optional<std::string> problem =
+      request.body.empty() ? std::nullopt : fields.parse_strict(request.body);
+  if (!problem) problem = parse_accept_loss(fields, routed.change);
+  if (problem) return bad_request(*problem);
+  if (!fields.find("trust")) return routed;
+  const std::string* node = string_field(fields, "trust");
+  if (!node || node->empty()) return bad_request("trust must be the name of a member");
+  if (!routed.change.accept_loss)
+    return bad_request("trust overwrites all copies that differ from those of " + *node +
+                       "; set accept_loss to proceed");
+  routed.change.node = *node;
+  return routed;
+}
+
+// Routes a command of kAdminPaths.
+HttpRoute route_command(AdminCall call, HttpRequest& request) {
+  if (call == AdminCall::kStartScrub) return route_scrub(request);
+  HttpRoute routed = make_admin_route(call);
+  const bool closes = call == AdminCall::kCloseClient;
+  if (request.body.empty() && !closes) return routed;
+  const char* const name = closes ? "id" : "threshold_ms";
+  std::vector<std::string_view> names;
+  if (closes || call == AdminCall::kResetSlowLog) names.emplace_back(name);
+  JsonFieldParser fields(std::move(names));
+  std::optional<std::string> problem = fields.parse_strict(request.body);
+  if (!problem)
+    problem = parse_integer_field(fields, name, 0, closes ? INT64_MAX : 86'400'000, routed.number);
+  if (!problem && closes && !routed.number) problem = "id is required";
+  return problem ? bad_request(*problem) : routed;
+}
+
 struct AdminPath {
   const char* first;
   const char* second;  // null for a single-segment path
@@ -203,6 +255,18 @@ constexpr AdminPath kAdminPaths[] = {
     {"admin", "handoff", "GET", AdminCall::kHandoffStatus},
     {"admin", "repair", "GET", AdminCall::kRepairStatus},
     {"admin", "users", "GET", AdminCall::kListUsers},
+    {"admin", "scrub", "GET", AdminCall::kScrubStatus},
+    {"admin", "usage", "GET", AdminCall::kUsage},
+    {"admin", "slowlog", "GET", AdminCall::kSlowLog},
+    {"admin", "hot-keys", "GET", AdminCall::kHotKeys},
+    {"admin", "clients", "GET", AdminCall::kListClients},
+    {"admin", "slow-clients", "GET", AdminCall::kSlowClients},
+    {"admin", "largest-keys", "GET", AdminCall::kLargestKeys},
+    {"admin", "compaction", "GET", AdminCall::kCompactionStatus},
+    {"admin", "reset-slowlog", "POST", AdminCall::kResetSlowLog},
+    {"admin", "close-client", "POST", AdminCall::kCloseClient},
+    {"admin", "find-largest-keys", "POST", AdminCall::kFindLargestKeys},
+    {"admin", "compact", "POST", AdminCall::kCompact},
     {"admin", "full-sync", "POST", AdminCall::kStartScrub},
     {"admin", "keep-recording", "POST", AdminCall::kSaveRecording}};
 
@@ -216,6 +280,43 @@ HttpRoute route_readiness(const HttpRequest& request) {
       return bad_request("max_lag_seconds must be a non-negative integer");
     routed.max_lag_ms = uint64_t{seconds} * 1000;
   }
+  if (const std::string* text = request.target.parameter("draining_status")) {
+    if (*text != "404" && *text != "503") return bad_request("draining_status must be 404 or 503");
+    routed.draining_status = *text == "404" ? 404 : 503;
+  }
+  return routed;
+}
+
+HttpRoute route_update_bucket(const std::string& name, HttpRequest& request) {
+  JsonFieldParser fields(
+      {"write_quorum", "read_quorum", "consistency", "ttl_seconds", "accept_loss"});
+  HttpRoute routed = make_admin_route(AdminCall::kUpdateBucket);
+  routed.action = "update_bucket";
+  routed.change.kind = Kind::kBucket;
+  BucketUpdate& update = routed.change.bucket = {.name = name};
+  std::optional<uint64_t> w, r;
+  std::optional<std::string> problem = fields.parse_strict(request.body);
+  if (!problem) problem = parse_integer_field(fields, "write_quorum", 1, 9, w);
+  if (!problem) problem = parse_integer_field(fields, "read_quorum", 1, 9, r);
+  if (!problem)
+    problem = parse_integer_field(fields, "ttl_seconds", 0, 3'153'600'000, update.ttl_seconds);
+  if (!problem) problem = parse_accept_loss(fields, routed.change);
+  if (problem) return bad_request(*problem);
+  if (fields.find("consistency")) {
+    const std::string* text = string_field(fields, "consistency");
+    const Consistency* level = text ? find_consistency(*text) : nullptr;
+    if (!level) return bad_request("consistency " + must_be_one_of(consistency_names()));
+    if (w.value_or(level->write_quorum) != level->write_quorum ||
+        r.value_or(level->read_quorum) != level->read_quorum)
+      return bad_request("consistency must agree with write_quorum and read_quorum");
+    w = level->write_quorum;
+    r = level->read_quorum;
+  }
+  if (!w && !r && !update.ttl_seconds)
+    return bad_request(
+        "give at least one of write_quorum, read_quorum, consistency and ttl_seconds");
+  update.write_quorum = uint8_t(w.value_or(0));
+  update.read_quorum = uint8_t(r.value_or(0));
   return routed;
 }
 
@@ -233,8 +334,22 @@ Permission required_permission(AdminCall call) {
     case AdminCall::kRingStatus:
     case AdminCall::kHandoffStatus:
     case AdminCall::kRepairStatus:
+    case AdminCall::kScrubStatus:
+    case AdminCall::kUsage:
+    case AdminCall::kSlowLog:
+    case AdminCall::kHotKeys:
+    case AdminCall::kSlowClients:
+    case AdminCall::kListClients:
+    case AdminCall::kLargestKeys:
+    case AdminCall::kFindLargestKeys:
+    case AdminCall::kCompactionStatus:
     case AdminCall::kPlanChange:
       return Permission::kMonitor;
+    case AdminCall::kUpdateBucket:
+      return Permission::kBuckets;
+    case AdminCall::kResetSlowLog:
+    case AdminCall::kCloseClient:
+    case AdminCall::kCompact:
     case AdminCall::kListUsers:
     case AdminCall::kStartScrub:
     case AdminCall::kSaveRecording:
@@ -269,11 +384,18 @@ HttpRoute route_admin(HttpRequest& request) {
     if (path.size() != (each.second == nullptr ? 1u : 2u) || path[0] != each.first) continue;
     if (each.second != nullptr && path[1] != each.second) continue;
     if (request.method != each.method) return method_not_allowed(each.method);
+    if (request.method == "POST") return route_command(each.call, request);
     return each.call == AdminCall::kReadiness ? route_readiness(request)
                                               : make_admin_route(each.call);
   }
   if (path.size() == 3 && path[0] == "admin" && path[1] == "users") return route_users(request);
   if (path.size() != 2 || path[0] != "admin") return route_not_found();
+  if (path[1] == "drain" || path[1] == "resume") {
+    if (request.method != "POST") return method_not_allowed("POST");
+    HttpRoute routed = route_command(AdminCall::kChangeCluster, request);
+    routed.change.kind = path[1] == "drain" ? Kind::kStop : Kind::kResume;
+    return routed;
+  }
   if (path[1] == "plan")
     return request.method == "POST" ? route_plan(request) : method_not_allowed("POST");
   for (const ChangeName& each : kChangeNames) {

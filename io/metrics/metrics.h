@@ -19,12 +19,14 @@
 #include "io/net/latency_histogram.h"
 #include "io/peer/shared_peer_state.h"
 #include "io/rocks/store_stats.h"
+#include "proto/node_report.pb.h"
 
 namespace vordb::io {
 
 // kUnavailable is an error with HTTP status 503. It is also counted as kError.
 enum class RequestStatus : uint8_t { kOk, kNotFound, kError, kUnavailable };
 inline constexpr int kRequestStatuses = 3;
+inline constexpr const char* kStatusNames[] = {"ok", "not_found", "error", "unavailable"};
 
 RequestStatus classify_reply(const ClientReply& reply);
 
@@ -107,6 +109,10 @@ struct NodeStats {
   bool is_recording = false;
   uint64_t recorder_errors = 0;
   std::string version;  // of the binary
+  uint64_t slow_requests = 0;
+  // This node's share of each bucket, by bucket name.
+  std::vector<std::pair<std::string, pb::BucketUsageReport>> buckets;
+  uint64_t disk_bytes = 0;
 };
 
 // A copy of one shard's counters.

@@ -83,18 +83,30 @@ constexpr StatMetric kStatMetrics[] = {
      "replica).",
      MetricType::Gauge},
     {&ShardStats::scrub_ranges, "vordb_scrub_ranges_total",
-     "Key ranges that a scrub (a full comparison of replicas) found identical.",
+     "Key ranges that scrubs on this node have compared with all other replicas.",
      MetricType::Counter},
     {&ShardStats::scrub_entries, "vordb_scrub_entries_total",
-     "Entries in the key ranges that a scrub (a full comparison of replicas) found identical.",
+     "Entries that scrubs on this node have compared with all other replicas.",
      MetricType::Counter},
     {&ShardStats::scrub_differences, "vordb_scrub_differences_total",
-     "Key ranges that differ between replicas that have applied the same writes; should always be "
-     "0.",
+     "Entries that differed between replicas that had applied the same writes; should always be 0.",
      MetricType::Counter},
+    {&ShardStats::scrub_repairs, "vordb_scrub_repairs_total",
+     "Entries on this node that a scrub has replaced with the copy of other replicas.",
+     MetricType::Counter},
+    {&ShardStats::scrub_unresolved_keys, "vordb_scrub_unresolved_keys",
+     "Keys whose replicas differ and need an operator's decision; at most 16 per partition.",
+     MetricType::Gauge},
+    {&ShardStats::scrub_age_ms, "vordb_scrub_age_seconds",
+     "Longest time since a scrub verified a partition replica on this node, among those ever "
+     "verified.",
+     MetricType::Gauge, true, 1000},
+    {&ShardStats::unverified_vnodes, "vordb_unverified_vnodes",
+     "Partition replicas (vnodes) on this node that no scrub has verified yet.", MetricType::Gauge},
     {&ShardStats::scrubs_abandoned, "vordb_scrubs_given_up_total",
-     "Scrubs (full comparisons of replicas) abandoned because the other replica did not respond or "
-     "was never quiescent.",
+     "Scrubs (full comparisons of replicas) abandoned because a replica did not respond or lagged, "
+     "or "
+     "the partition was moving.",
      MetricType::Counter},
     {&ShardStats::unacknowledged_dots, "vordb_unacknowledged_dots",
      "Replication backlog: writes (dots) not yet acknowledged by the replica that is furthest "
@@ -297,6 +309,27 @@ void append_disk_families(const DiskBacklog& disk, const StoreStats& store,
   families->back().metric.emplace_back().histogram = histogram(store.sync_durations);
 }
 
+void append_usage_families(const NodeStats& node, std::vector<MetricFamily>* families) {
+  MetricFamily keys =
+      family("vordb_bucket_keys", "Estimated number of the bucket's keys that this node stores.",
+             MetricType::Gauge);
+  MetricFamily bytes =
+      family("vordb_bucket_bytes",
+             "Estimated size of the bucket's records on this node, before compression.",
+             MetricType::Gauge);
+  for (const auto& [name, usage] : node.buckets) {
+    add(keys, {{"bucket", name}}, double(usage.keys()));
+    add(bytes, {{"bucket", name}}, double(usage.bytes()));
+  }
+  families->push_back(std::move(keys));
+  families->push_back(std::move(bytes));
+  families->push_back(single_value_family("vordb_disk_used_bytes", "Size of the store's files.",
+                                          MetricType::Gauge, double(node.disk_bytes)));
+  families->push_back(single_value_family("vordb_slow_requests_total",
+                                          "Requests that took longer than slow_request_ms.",
+                                          MetricType::Counter, double(node.slow_requests)));
+}
+
 MetricFamily convergence_lags(const LagHistogram& lags) {
   MetricFamily result = family("vordb_convergence_seconds",
                                "Time from a local commit until all replicas have acknowledged the "
@@ -370,6 +403,7 @@ std::vector<std::pair<std::string, uint64_t>> repair_stats(const ShardStats& sta
           {"scrub_ranges_equal", stats.scrub_ranges},
           {"scrub_entries_equal", stats.scrub_entries},
           {"scrub_ranges_different", stats.scrub_differences},
+          {"scrub_repairs", stats.scrub_repairs},
           {"scrubs_given_up", stats.scrubs_abandoned},
           {"unacknowledged_dots", stats.unacknowledged_dots},
           {"convergence_lag_ms", stats.stable_lag_ms},
@@ -467,6 +501,7 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
   families->push_back(convergence_lags(stats.convergence));
   if (node.peers) append_peer_families(*node.peers, families);
   append_site_families(node, families);
+  append_usage_families(node, families);
   append_telemetry_families(samples, families);
 }
 

@@ -19,9 +19,6 @@ using prometheus::ClientMetric;
 using prometheus::MetricFamily;
 using prometheus::MetricType;
 
-constexpr const char* kProtocolNames[kProtocols] = {"http", "tcp", "redis"};
-constexpr const char* kStatusNames[kRequestStatuses] = {"ok", "not_found", "error"};
-
 // Covers the single-key operations if `single_key` is set, and all other operations otherwise.
 MetricFamily request_counts(const char* name, const char* help, bool single_key,
                             const ShardMetrics& sum) {

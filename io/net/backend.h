@@ -34,6 +34,7 @@ class Backend {
 // kTcp is VorDB's binary protocol.
 enum class Protocol : uint8_t { kHttp, kTcp, kRedis };
 inline constexpr int kProtocols = 3;
+inline constexpr const char* kProtocolNames[kProtocols] = {"http", "tcp", "redis"};
 
 // The fields of a ClientId: the protocol, the connection's slot in its server, the slot's reuse
 // count, and the request's sequence number on the connection.

@@ -12,6 +12,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -19,8 +21,10 @@
 
 #include "core/api/client_api.h"
 #include "core/api/messages.h"
+#include "core/api/scrub_report.h"
 #include "core/shard/site_lag.h"
 #include "io/health/cluster_health.h"
+#include "io/net/compaction_status.h"
 
 namespace vordb::io {
 
@@ -36,6 +40,7 @@ struct NodeStatus {
   // include its data directory).
   std::string state = "running";
   bool is_serving = true;    // data requests are served; reported by /readyz
+  bool is_draining = false;  // it still serves them, but /readyz reports that it is not ready
   std::string reason;        // why requests are not served
   bool is_isolated = false;  // serving, but no other member is reachable
   std::string node_id;
@@ -137,10 +142,36 @@ struct RepairInfo {
   std::vector<std::pair<std::string, uint64_t>> stats;
 };
 
+// The reports of this node and of the members that have responded, by member number.
+struct MemberReports {
+  std::shared_ptr<const Configuration> configuration = std::make_shared<Configuration>();
+  NodeNumber self = 0;
+  std::map<NodeNumber, pb::NodeReport> reports = {};
+};
+
+struct ScrubInfo {
+  std::shared_ptr<const Configuration> configuration = std::make_shared<Configuration>();
+  std::vector<ScrubReport> partitions = {};  // ascending
+};
+
+// The results so far of the latest search for this node's largest keys.
+struct LargestKeys {
+  struct Key {
+    std::string key;  // as stored, and truncated if it is very long
+    uint64_t bytes = 0;
+    uint64_t entries = 0;
+    bool is_exact = true;  // if not, there are more entries, whose size is an estimate
+  };
+  std::shared_ptr<const Configuration> configuration = std::make_shared<Configuration>();
+  bool is_running = false;
+  double progress = 0;                                  // from 0 to 1
+  std::map<BucketId, std::vector<Key>> by_bucket = {};  // the largest first
+};
+
 // The result of an admin command.
 struct AdminOutcome {
   std::optional<ClientError> error;
-  // For a user change: the members that have not confirmed the change yet.
+  // For a change of a user or bucket: the members that have not confirmed the change yet.
   std::optional<std::vector<std::string>> unconfirmed_members = {};
   // For a successful user change: all users after the change.
   std::vector<User> users = {};
@@ -164,7 +195,14 @@ class NodeAdmin {
   // Calls `done` when the change has completed or been rejected, which can take a long time.
   virtual void change_cluster(ClusterChange change, AdminCallback<AdminOutcome> done) = 0;
   // Starts a scrub, which compares all of this node's data with the other replicas.
-  virtual void start_scrub(AdminCallback<AdminOutcome> done) = 0;
+  // The copies of the member `trusted_node`, unless that is empty, win all differences.
+  virtual void start_scrub(std::string trusted_node, AdminCallback<AdminOutcome> done) = 0;
+  virtual void scrub_status(AdminCallback<ScrubInfo> done) = 0;
+  // Queries all members, like health().
+  virtual void member_reports(AdminCallback<MemberReports> done) = 0;
+  // With `start`, these two first begin the job, unless it is running.
+  virtual void largest_keys(bool start, AdminCallback<LargestKeys> done) = 0;
+  virtual void compaction(bool start, AdminCallback<CompactionStatus> done) = 0;
   // Saves the flight recording (the node's recent inputs, for replay) in a new directory, where it
   // is never overwritten.
   virtual void save_recording(AdminCallback<AdminOutcome> done) = 0;

@@ -2,6 +2,8 @@
 
 #include <netinet/tcp.h>
 
+#include "core/base/host_port.h"
+
 namespace vordb::io {
 
 void Socket::encrypt(const TlsContext& context, TlsRole role) {
@@ -18,6 +20,12 @@ std::string Socket::remote_address() const {
   Error error;
   const tcp::endpoint remote = socket_.remote_endpoint(error);
   return error ? "" : remote.address().to_string(error);
+}
+
+std::string Socket::remote_endpoint() const {
+  Error error;
+  const tcp::endpoint remote = socket_.remote_endpoint(error);
+  return error ? "" : format_address(remote.address().to_string(error), remote.port());
 }
 
 void Socket::limit_unsent_bytes(int bytes) {

@@ -47,6 +47,8 @@ class Socket {
   std::string error_text(const Error& error) const;
   // Returns the peer's IP address, or an empty string if it has disconnected.
   std::string remote_address() const;
+  // The same with the port, as host:port.
+  std::string remote_endpoint() const;
 
   // Limits the unsent bytes that the kernel queues, which otherwise grow to megabytes when the
   // other side does not read. 0 restores the system default.

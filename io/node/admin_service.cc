@@ -6,13 +6,17 @@
 
 #include "absl/strings/str_join.h"
 #include "core/base/host_port.h"
+#include "core/cluster/config/bucket_updates.h"
 #include "core/cluster/config/partition_moves.h"
 #include "core/cluster/consensus/config_operations.h"
+#include "io/activity/node_activity.h"
+#include "io/keyspace/keyspace_monitor.h"
 #include "io/net/steady_time.h"
 #include "io/node/cluster_plan.h"
 #include "io/node/shard_loop.h"
 #include "io/peer/peer_link_pool.h"
 #include "io/rocks/rocks_store.h"
+#include "io/rocks/space_reclaimer.h"
 
 namespace vordb::io {
 namespace {
@@ -23,6 +27,7 @@ constexpr std::chrono::seconds kChangeTimeout{35};
 // How long a user change waits for confirmation from the members: three default heartbeat
 // intervals.
 constexpr uint64_t kConfirmationUs = 3'000'000;
+constexpr uint64_t kBucketUpdateUs = 30'000'000;
 constexpr uint64_t kReportTimeoutUs = 2'000'000;
 constexpr std::chrono::milliseconds kMemberPollInterval{50};
 
@@ -70,10 +75,11 @@ AdminOutcome keep_error(const absl::Status& status) {
 
 }  // namespace
 
-void AdminService::attach(std::vector<ShardLoop*> shards, const RocksStore& store,
-                          const RecorderDirectory* recordings) {
+void AdminService::attach(std::vector<ShardLoop*> shards, RocksStore& store,
+                          KeyspaceMonitor& keyspace, const RecorderDirectory* recordings) {
   shards_ = std::move(shards);
   store_ = &store;
+  keyspace_ = &keyspace;
   recordings_ = recordings;
   std::vector<MetricsCollector::Source> sources;
   // Shard 0 is last, because the collector calls stats() and its completion callback on the last
@@ -125,8 +131,8 @@ NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
   if (own) stats.partitions_owned = partitions_of(*configuration, own->node);
   std::set<NodeNumber> available;
   const NodeStatus status = build_status(samples);
-  stats.is_ready = status.is_serving;
-  if (own && stats.is_ready) available.insert(own->node);
+  stats.is_ready = status.is_serving && !status.is_draining;
+  if (own && status.is_serving) available.insert(own->node);
   for (const Member* member : other_members(*configuration)) {
     const LinkStats link = peers_.stats(member->address);
     stats.other_members.push_back({member->node, member->node_id,
@@ -148,6 +154,13 @@ NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
   stats.is_insecure = !process_.missing_protections.empty();
   stats.peers = &peers_.shared().counters;
   stats.store = store_->stats();
+  stats.slow_requests = activity_.slow_request_count();
+  const pb::UsageReport usage = keyspace_->usage().value_or(pb::UsageReport());
+  stats.disk_bytes = usage.disk_bytes();
+  for (const pb::BucketUsageReport& share : usage.buckets()) {
+    if (const Bucket* bucket = configuration->bucket(share.bucket_id()))
+      stats.buckets.emplace_back(bucket->config.name, share);
+  }
   stats.is_recording = recordings_ != nullptr && recordings_->stopped_shards == 0;
   stats.recorder_errors = recordings_ != nullptr ? recordings_->errors.load() : 0;
   return stats;
@@ -242,6 +255,11 @@ NodeStatus AdminService::build_status(const std::vector<ShardSample>& samples) c
   status.is_isolated = status.is_serving && first.is_isolated;
   if (!status.is_serving) status.reason = not_serving_reason(status.state, *configuration, first);
   status.num_vnodes = std::max(status.num_vnodes, vnodes);
+  status.is_draining = activity_.draining_since_us() != 0;
+  if (status.is_draining && status.is_serving) {
+    status.state = "draining";
+    status.reason = "the node is about to stop, or was drained by an operator";
+  }
   return status;
 }
 
@@ -278,7 +296,7 @@ pb::NodeReport AdminService::build_report(const std::vector<ShardSample>& sample
   report.set_replication_lag_ms(stats.stable_lag_ms);
   report.set_catching_up_vnodes(stats.catching_up_vnodes);
   report.set_corrupt_vnodes(stats.corrupt_vnodes);
-  report.set_scrub_differences(stats.scrub_differences);
+  report.set_scrub_differences(stats.scrub_unresolved_keys);
   const StoreStats store = store_->stats();
   report.set_disk_free_bytes(store.free_bytes);
   report.set_disk_reserve_bytes(store.reserve_bytes);
@@ -301,26 +319,60 @@ pb::NodeReport AdminService::build_report(const std::vector<ShardSample>& sample
   if (const auto& certificate = shards_.front()->certificate())
     report.set_certificate_seconds_left(certificate->seconds_left());
   for (const std::string& name : process_.missing_protections) report.add_missing_protections(name);
+  activity_.add_to(report);
+  if (std::optional<pb::UsageReport> usage = keyspace_->usage())
+    *report.mutable_usage() = *std::move(usage);
   return report;
 }
 
 void AdminService::report(std::function<void(const pb::NodeReport&)> done) {
-  collector_->gather([this, done = std::move(done)](const std::vector<ShardSample>& samples) {
-    done(build_report(samples));
+  keyspace_->await_usage(shards_.front()->loop(), [this, done = std::move(done)] {
+    collector_->gather(
+        [this, done](const std::vector<ShardSample>& samples) { done(build_report(samples)); });
   });
 }
 
 void AdminService::health(AdminCallback<ClusterHealth> done) {
+  request_reports([this, done = std::move(done)](uint64_t since_us, const auto& samples) {
+    done(build_health(samples, since_us));
+  });
+}
+
+void AdminService::member_reports(AdminCallback<MemberReports> done) {
+  request_reports([this, done = std::move(done)](uint64_t since_us, const auto& samples) {
+    MemberReports all{shards_.front()->configuration(), shards_.front()->node()};
+    all.reports[all.self] = build_report(samples);
+    for (const Member* member : other_members(*all.configuration)) {
+      if (std::optional<pb::NodeReport> report = report_of(*member, since_us))
+        all.reports[member->node] = *std::move(report);
+    }
+    done(std::move(all));
+  });
+}
+
+// Another node may have taken over the member's address.
+std::optional<pb::NodeReport> AdminService::report_of(const Member& member,
+                                                      uint64_t since_us) const {
+  const PeerLink* link = peers_.link(member.address);
+  std::optional<pb::NodeReport> report = link ? link->report_since(since_us) : std::nullopt;
+  if (report && (report->node_id() != member.node_id ||
+                 report->cluster() != shards_.front()->configuration()->cluster_hash()))
+    return std::nullopt;
+  return report;
+}
+
+void AdminService::request_reports(ReportsCallback done) {
   with_configuration([this, done = std::move(done)](const Configuration& configuration) {
     const uint64_t start_us = steady_us();
     for (const Member* member : other_members(configuration)) {
       if (PeerLink* link = peers_.link(member->address)) link->request_report();
     }
-    await_reports(start_us, done);
+    keyspace_->await_usage(shards_.front()->loop(),
+                           [this, start_us, done] { await_reports(start_us, done); });
   });
 }
 
-void AdminService::await_reports(uint64_t start_us, const AdminCallback<ClusterHealth>& done) {
+void AdminService::await_reports(uint64_t start_us, const ReportsCallback& done) {
   ShardLoop& first = *shards_.front();
   const auto is_awaited = [&](const Member* member) {
     const PeerLink* link = peers_.link(member->address);
@@ -328,9 +380,8 @@ void AdminService::await_reports(uint64_t start_us, const AdminCallback<ClusterH
   };
   if (steady_us() >= start_us + kReportTimeoutUs ||
       std::ranges::none_of(other_members(*first.configuration()), is_awaited)) {
-    return collector_->gather([this, start_us, done](const std::vector<ShardSample>& samples) {
-      done(build_health(samples, start_us));
-    });
+    return collector_->gather(
+        [start_us, done](const std::vector<ShardSample>& samples) { done(start_us, samples); });
   }
   const auto pause = std::make_shared<boost::asio::steady_timer>(first.loop(), kMemberPollInterval);
   pause->async_wait(
@@ -468,6 +519,23 @@ void AdminService::preview_change(PlanRequest request, AdminCallback<PlanInfo> d
 void AdminService::change_cluster(ClusterChange change, AdminCallback<AdminOutcome> done) {
   if (change.kind == ClusterChange::Kind::kJoin)
     return join_via_seed(std::move(change), std::move(done));
+  if (change.kind == ClusterChange::Kind::kResume) activity_.set_draining(false);
+  if (change.kind == ClusterChange::Kind::kStop) {
+    activity_.set_draining(true);
+    // The node is draining in any case.
+    done = [respond = std::move(done)](AdminOutcome outcome) {
+      if (const std::optional<ClientError> error = std::exchange(outcome.error, std::nullopt))
+        outcome.warnings = {"cannot hand over the home replicas of Redis keys: " + error->message};
+      respond(std::move(outcome));
+    };
+  }
+  if (change.kind == ClusterChange::Kind::kBucket) {
+    done = [this, update = change.bucket, deadline_us = steady_us() + kBucketUpdateUs,
+            respond = std::move(done)](AdminOutcome outcome) {
+      if (outcome.error) return respond(std::move(outcome));
+      shards_.front()->post([=, this] { await_bucket_update(update, deadline_us, respond); });
+    };
+  }
   if (change.kind == ClusterChange::Kind::kUser) {
     done = [this, respond = std::move(done)](AdminOutcome outcome) {
       if (outcome.error) return respond(std::move(outcome));
@@ -503,6 +571,31 @@ void AdminService::await_members(uint64_t epoch, uint64_t deadline_us,
   });
 }
 
+void AdminService::await_bucket_update(const BucketUpdate& update, uint64_t deadline_us,
+                                       const AdminCallback<AdminOutcome>& done) {
+  ShardLoop& first = *shards_.front();
+  const std::shared_ptr<const Configuration> configuration = first.configuration();
+  const Bucket* bucket = cluster::bucket_to_update(*configuration, update);
+  if (!bucket || cluster::updated_quorums(*bucket, update) != bucket->target_quorums()) {
+    return done({ClientError{ErrorCode::kConflict, Outcome::kUnknown,
+                             "another command has changed or deleted the bucket meanwhile",
+                             "check its settings with `vordb-cli bucket show`"}});
+  }
+  if (!bucket->change)
+    return await_members(configuration->epoch, steady_us() + kConfirmationUs, done);
+  if (steady_us() >= deadline_us) {
+    return done({ClientError{
+        ErrorCode::kUnavailable, Outcome::kUnknown,
+        "the change has begun, but waits until every replica has all earlier writes",
+        "it continues in the background, and `vordb-cli check` shows what it waits for; repeat the "
+        "command to keep waiting, or set the old quorums to cancel it"}});
+  }
+  const auto pause = std::make_shared<boost::asio::steady_timer>(first.loop(), kMemberPollInterval);
+  pause->async_wait([this, pause, update, deadline_us, done](boost::system::error_code) {
+    await_bucket_update(update, deadline_us, done);
+  });
+}
+
 void AdminService::join_via_seed(ClusterChange change, AdminCallback<AdminOutcome> done) {
   const std::optional<Seed> seed = parse_seed(change.node);
   if (!seed) return done({unreachable_error(change.node, "invalid address")});
@@ -527,8 +620,8 @@ void AdminService::submit_change(ClusterChange change, AdminCallback<AdminOutcom
   change.request = ++last_request_id_;
   PendingCommand pending;
   pending.done = std::move(done);
-  if (change.kind != ClusterChange::Kind::kJoin && change.kind != ClusterChange::Kind::kDown &&
-      change.kind != ClusterChange::Kind::kUser)
+  if (change.kind == ClusterChange::Kind::kLeave || change.kind == ClusterChange::Kind::kRemove ||
+      change.kind == ClusterChange::Kind::kReplace || change.kind == ClusterChange::Kind::kForce)
     pending.warnings =
         plan_change(*shards_.front()->configuration(),
                     {change.kind, change.node, "", change.site, change.survivors}, {})
@@ -561,11 +654,49 @@ void AdminService::complete_command(ClusterChangeReply reply) {
   done({.error = std::move(reply.error), .warnings = std::move(warnings)});
 }
 
-void AdminService::start_scrub(AdminCallback<AdminOutcome> done) {
-  for (ShardLoop* shard : shards_) {
-    shard->post([shard] { shard->start_scrub(); });
+void AdminService::start_scrub(std::string trusted_node, AdminCallback<AdminOutcome> done) {
+  with_configuration([this, name = std::move(trusted_node),
+                      done = std::move(done)](const Configuration& configuration) {
+    const Member* trusted = cluster::member_by_id(configuration, name);
+    if (!trusted && !name.empty()) {
+      return done({rejected(ErrorCode::kBadRequest, "no such member: " + name,
+                            "`vordb-cli cluster members` lists the members")});
+    }
+    for (size_t shard = 0; shard < shards_.size(); ++shard) {
+      shards_[shard]->deliver({Envelope{{ActorKind::kCoordinator, uint16_t(shard), {}},
+                                        ScrubCommand{trusted ? trusted->node : 0}}});
+    }
+    done({});
+  });
+}
+
+void AdminService::scrub_status(AdminCallback<ScrubInfo> done) {
+  collect_scrub_reports(0, {}, done);
+}
+
+void AdminService::collect_scrub_reports(size_t shard, ScrubInfo info,
+                                         const AdminCallback<ScrubInfo>& done) {
+  if (shard == shards_.size()) {
+    std::ranges::sort(info.partitions, {}, [](const ScrubReport& report) {
+      return std::pair(report.placement.n, report.placement.partition);
+    });
+    return done(std::move(info));
   }
-  done({});
+  shards_[shard]->post([this, shard, info = std::move(info), done]() mutable {
+    info.configuration = shards_[shard]->configuration();
+    std::ranges::move(shards_[shard]->scrub_reports(), std::back_inserter(info.partitions));
+    collect_scrub_reports(shard + 1, std::move(info), done);
+  });
+}
+
+void AdminService::largest_keys(bool start, AdminCallback<LargestKeys> done) {
+  if (start) keyspace_->start_search();
+  done(keyspace_->largest_keys());
+}
+
+void AdminService::compaction(bool start, AdminCallback<CompactionStatus> done) {
+  if (start) store_->reclaimer().request_full_compaction();
+  done(store_->reclaimer().full_compaction());
 }
 
 void AdminService::save_recording(AdminCallback<AdminOutcome> done) {
@@ -599,6 +730,9 @@ void AdminService::save_shard_recordings(size_t shard, AdminOutcome outcome,
   });
 }
 
-void AdminService::metrics(AdminCallback<std::string> done) { collector_->scrape(std::move(done)); }
+void AdminService::metrics(AdminCallback<std::string> done) {
+  keyspace_->await_usage(shards_.front()->loop(),
+                         [this, done = std::move(done)] { collector_->scrape(done); });
+}
 
 }  // namespace vordb::io

@@ -20,6 +20,8 @@
 
 namespace vordb::io {
 
+class KeyspaceMonitor;
+class NodeActivity;
 class PeerLinkPool;
 class RecorderDirectory;
 class RocksStore;
@@ -35,15 +37,19 @@ struct ProcessInfo {
 
 class AdminService final : public NodeAdmin {
  public:
-  AdminService(NodeOptions options, ProcessInfo process, PeerLinkPool& peers)
-      : options_(std::move(options)), process_(std::move(process)), peers_(peers) {}
+  AdminService(NodeOptions options, ProcessInfo process, PeerLinkPool& peers,
+               NodeActivity& activity)
+      : options_(std::move(options)),
+        process_(std::move(process)),
+        peers_(peers),
+        activity_(activity) {}
 
   // Call before the shards' threads start.
   void set_redis_port(uint16_t port) { process_.redis_port = port; }
 
   // Must be called before any request. The arguments must outlive all requests. `recordings` is
   // null without a flight recorder.
-  void attach(std::vector<ShardLoop*> shards, const RocksStore& store,
+  void attach(std::vector<ShardLoop*> shards, RocksStore& store, KeyspaceMonitor& keyspace,
               const RecorderDirectory* recordings);
 
   // Drops pending commands without a response. Call it before the shards are destroyed.
@@ -53,7 +59,7 @@ class AdminService final : public NodeAdmin {
   // thread.
   void complete_command(ClusterChangeReply reply);
 
-  // Submits ClusterChange::Kind::kStop. Thread-safe.
+  // Submits ClusterChange::Kind::kStop, without a timeout. Thread-safe.
   void hand_over(AdminCallback<AdminOutcome> done);
 
   // Describes this node for the health check of a peer. Thread-safe.
@@ -67,7 +73,11 @@ class AdminService final : public NodeAdmin {
   void repair_status(AdminCallback<RepairInfo> done) override;
   void preview_change(PlanRequest request, AdminCallback<PlanInfo> done) override;
   void change_cluster(ClusterChange change, AdminCallback<AdminOutcome> done) override;
-  void start_scrub(AdminCallback<AdminOutcome> done) override;
+  void start_scrub(std::string trusted_node, AdminCallback<AdminOutcome> done) override;
+  void scrub_status(AdminCallback<ScrubInfo> done) override;
+  void member_reports(AdminCallback<MemberReports> done) override;
+  void largest_keys(bool start, AdminCallback<LargestKeys> done) override;
+  void compaction(bool start, AdminCallback<CompactionStatus> done) override;
   void save_recording(AdminCallback<AdminOutcome> done) override;
   void metrics(AdminCallback<std::string> done) override;
 
@@ -84,9 +94,19 @@ class AdminService final : public NodeAdmin {
   // Calls `done` once every member is known to use version `epoch` of the configuration or a later
   // one. If `deadline_us` passes first, the outcome lists the members that have not confirmed it.
   void await_members(uint64_t epoch, uint64_t deadline_us, const AdminCallback<AdminOutcome>& done);
-  // Calls `done` once the connected members have sent their health reports since `start_us`, or
-  // after a timeout.
-  void await_reports(uint64_t start_us, const AdminCallback<ClusterHealth>& done);
+  // Calls `done` once the quorum change that `update` has begun is no longer pending, or with an
+  // error at `deadline_us`.
+  void await_bucket_update(const BucketUpdate& update, uint64_t deadline_us,
+                           const AdminCallback<AdminOutcome>& done);
+  // Requests the reports of all members. Calls `done` once those that are connected have responded,
+  // or after a timeout, with the time of the request and this node's samples.
+  using ReportsCallback = std::function<void(uint64_t, const std::vector<ShardSample>&)>;
+  void request_reports(ReportsCallback done);
+  void await_reports(uint64_t start_us, const ReportsCallback& done);
+  // Returns the report that the member itself has sent since `since_us`.
+  std::optional<pb::NodeReport> report_of(const Member& member, uint64_t since_us) const;
+  // Adds the scrub reports of `shard` and all later shards, and then calls `done`.
+  void collect_scrub_reports(size_t shard, ScrubInfo info, const AdminCallback<ScrubInfo>& done);
   // Joins via a seed node. Fails early if the seed is unreachable or has an unexpected node ID.
   void join_via_seed(ClusterChange change, AdminCallback<AdminOutcome> done);
 
@@ -120,8 +140,10 @@ class AdminService final : public NodeAdmin {
   ProcessInfo process_;
   const uint64_t start_us_ = steady_us();
   PeerLinkPool& peers_;
+  NodeActivity& activity_;
   std::vector<ShardLoop*> shards_;
-  const RocksStore* store_ = nullptr;
+  RocksStore* store_ = nullptr;
+  KeyspaceMonitor* keyspace_ = nullptr;
   const RecorderDirectory* recordings_ = nullptr;
   std::unique_ptr<MetricsCollector> collector_;
   // Accessed only on shard 0's thread.

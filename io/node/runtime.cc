@@ -13,6 +13,7 @@
 
 #include "io/metrics/logging.h"
 #include "io/net/listener.h"
+#include "io/net/steady_time.h"
 #include "io/node/admin_service.h"
 #include "io/node/shard_loop.h"
 #include "io/peer/peer_link_pool.h"
@@ -80,12 +81,16 @@ struct Runtime::Impl {
         files(options.security, *logger, audit),
         peers(peer_shared),
         admin_service(options.node,
-                      {options.version, options.missing_protections, options.descriptors}, peers) {}
+                      {options.version, options.missing_protections, options.descriptors}, peers,
+                      *activity) {
+    activity->set_slow_threshold_us(options.slow_request_ms * 1000);
+  }
 
   // The loops must stop before the shards are destroyed, and the shards must be destroyed before
   // the store.
   ~Impl() {
     for (const auto& shard : shards) shard->join();
+    keyspace.reset();
     listeners.clear();
     peers.stop();
     admin_service.detach();
@@ -107,11 +112,13 @@ struct Runtime::Impl {
   AuditLog audit;
   SecurityFileLoader files;
   PeerLinkPool peers;
+  std::shared_ptr<NodeActivity> activity = std::make_shared<NodeActivity>();
   AdminService admin_service;
   std::shared_ptr<RedisNodeState> redis_node =
       std::make_shared<RedisNodeState>(options.version, options.node.node_id);
   std::unique_ptr<RecorderDirectory> recordings;  // null if the recorder is off or failed to start
   std::unique_ptr<RocksStore> store;
+  std::unique_ptr<KeyspaceMonitor> keyspace;
   std::vector<std::unique_ptr<ShardLoop>> shards;
   std::vector<std::unique_ptr<Listener>> listeners;
 };
@@ -143,6 +150,8 @@ absl::Status Runtime::Impl::open_store() {
       });
   if (!opened.ok()) return opened.status();
   store = *std::move(opened);
+  keyspace = std::make_unique<KeyspaceMonitor>(*store);
+  redis_node->set_keyspace(keyspace.get());
   return absl::OkStatus();
 }
 
@@ -172,14 +181,16 @@ void Runtime::Impl::make_shards() {
   std::vector<ShardLoop*> loops;
   std::vector<boost::asio::io_context*> contexts;
   for (uint16_t index = 0; index < options.node.shards; ++index) {
-    shards.push_back(std::make_unique<ShardLoop>(
-        loop_options(options, index, recordings.get(), redis_node), *store, admin_service, peers,
-        peer_shared, routes, logger, audit));
+    ShardLoop::Options loop = loop_options(options, index, recordings.get(), redis_node);
+    loop.activity = activity;
+    if (index == 0) loop.keyspace = keyspace.get();
+    shards.push_back(std::make_unique<ShardLoop>(std::move(loop), *store, admin_service, peers,
+                                                 peer_shared, routes, logger, audit));
     shards.back()->set_secrets(files.secrets());
     loops.push_back(shards.back().get());
     contexts.push_back(&shards.back()->loop());
   }
-  admin_service.attach(std::move(loops), *store, recordings.get());
+  admin_service.attach(std::move(loops), *store, *keyspace, recordings.get());
   peer_shared->report_source = [this](auto done) { admin_service.report(std::move(done)); };
   peer_shared->on_link_change = [this](const std::string& address, bool is_open, uint64_t id) {
     if (is_open) peers.reconnect_data_link(address);
@@ -265,6 +276,24 @@ void Runtime::reload_secrets() {
   }
   in_use->wait();
   impl_->files.log_changes();
+}
+
+uint64_t Runtime::begin_draining(uint64_t delay_ms) {
+  NodeActivity& activity = *impl_->activity;
+  activity.set_draining(true);
+  const uint64_t since_us = activity.draining_since_us();
+  if (!activity.is_probed(Protocol::kHttp, since_us) &&
+      !activity.is_probed(Protocol::kRedis, since_us))
+    return 0;
+  ShardLoop& first = *impl_->shards.front();
+  const auto has_others = std::make_shared<std::promise<bool>>();
+  std::future<bool> result = has_others->get_future();
+  first.post([&first, has_others] {
+    has_others->set_value(first.configuration()->has_other_members(first.node()));
+  });
+  if (result.wait_for(std::chrono::seconds(1)) != std::future_status::ready || !result.get())
+    return 0;
+  return delay_ms - std::min(delay_ms, (steady_us() - since_us) / 1000);
 }
 
 absl::Status Runtime::hand_over(const std::function<bool()>& is_interrupted) {

@@ -53,6 +53,7 @@ struct RuntimeOptions {
   uint32_t max_frame_bytes = 16u << 20;
   uint64_t idle_timeout_ms = 60000;
   bool metrics_enabled = true;
+  uint64_t slow_request_ms = 100;
   HostNames host_names;
 
   SecurityPaths security;
@@ -80,6 +81,11 @@ class Runtime {
   // revoked secret. An invalid file is logged, and its previous content stays in use. Blocks until
   // the shards have applied the change, so call it while they run, from a single non-shard thread.
   void reload_secrets();
+
+  // Makes the node report that it is not ready, while it keeps serving. Returns the part of
+  // `delay_ms` for which it should do so yet, to let a load balancer notice. That is 0 if none is
+  // probing the node, or if there is no other member to take its clients.
+  uint64_t begin_draining(uint64_t delay_ms);
 
   // Moves the node's home replicas to other members, and keeps serving meanwhile. Call it before
   // drain(). Blocks for up to 4 s, or until `is_interrupted` returns true. After an error, other

@@ -35,7 +35,7 @@ ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerL
                                         })),
       env_{clock_, network_, *disk_, random_, telemetry_},
       shard_(options_.index, options_.node),
-      access_(loop_, options_.tls, audit),
+      access_(loop_, options_.tls, audit, options_.activity),
       peer_outboxes_(options_.node.shards),
       peer_shared_(std::move(peer_shared)) {
   if (options_.recorder.directory != nullptr)
@@ -145,12 +145,6 @@ void ShardLoop::change_cluster(const ClusterChange& change) {
   open_turn();
 }
 
-void ShardLoop::start_scrub() {
-  clock_.refresh();
-  shard_.start_scrub(env_for(RecordKind::kStartScrub));
-  open_turn();
-}
-
 void ShardLoop::post_disk_events(std::vector<DiskEvent> events, ReadPool& read_pool) {
   // Admission control bounds the number of smaller results.
   constexpr size_t kMinHeldBytes = 16 << 10;
@@ -209,7 +203,11 @@ void ShardLoop::end_turn() {
   clock_.refresh();
   shard_.end_turn(env_for(RecordKind::kEndTurn));
   // Must precede the flush, which notifies the other shards of a new configuration.
-  if (access_.authenticator.set_configuration(shard_.configuration())) close_revoked_clients();
+  if (auto configuration = shard_.configuration(); configuration != last_configuration_) {
+    last_configuration_ = configuration;
+    if (options_.keyspace) options_.keyspace->set_configuration(configuration, shard_.node());
+    if (access_.authenticator.set_configuration(std::move(configuration))) close_revoked_clients();
+  }
   network_.flush();
   if (recorder_) recorder_->poll();
   if (shard_.turn_has_work()) open_turn();

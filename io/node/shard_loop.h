@@ -17,6 +17,7 @@
 
 #include "core/shard/shard.h"
 #include "io/http/http_server.h"
+#include "io/keyspace/keyspace_monitor.h"
 #include "io/metrics/log_telemetry.h"
 #include "io/metrics/metrics.h"
 #include "io/net/asio.h"
@@ -47,6 +48,8 @@ class ShardLoop final : public Backend {
     FlightRecorder::Options recorder;
     RedisServerOptions redis = {};
     std::shared_ptr<RedisNodeState> redis_node = {};
+    std::shared_ptr<NodeActivity> activity = std::make_shared<NodeActivity>();
+    KeyspaceMonitor* keyspace = nullptr;  // receives this shard's configurations, if not null
   };
   // Callbacks from this shard to the rest of the node.
   struct Routes {
@@ -108,7 +111,7 @@ class ShardLoop final : public Backend {
   // Submits an admin command. Call it only on shard 0. The reply is delivered through
   // Routes::to_operator.
   void change_cluster(const ClusterChange& change);
-  void start_scrub();
+  std::vector<ScrubReport> scrub_reports() const { return shard_.scrub_reports(); }
   FlightRecorder* recorder() { return recorder_.get(); }  // null if there is none
   std::shared_ptr<const Configuration> configuration() const { return shard_.configuration(); }
   NodeNumber node() const { return shard_.node(); }
@@ -168,6 +171,7 @@ class ShardLoop final : public Backend {
   };
   std::optional<Drain> drain_;  // set from drain() until nothing is in flight
   bool is_turn_open_ = false;
+  std::shared_ptr<const Configuration> last_configuration_;  // as of the previous turn
   std::thread thread_;
 };
 

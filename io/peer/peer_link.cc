@@ -25,8 +25,9 @@ constexpr size_t kWriteChunks = 64;
 constexpr uint64_t kDistantWriteUs = 25'000;
 constexpr size_t kMinWriteBytes = 8u << 10;
 constexpr int kDistantUnsentBytes = 16 << 10;
-// A peer responds only with handshakes, pings and reports, which are small.
+// A peer responds only with handshakes, pings and, after the handshake, reports.
 constexpr size_t kMaxPeerResponseBytes = 64u << 10;
+constexpr size_t kMaxReportBytes = 1u << 20;
 
 // Returns a random value in [ms / 2, ms], so that nodes that lost the same peer do not retry in
 // lockstep.
@@ -266,7 +267,8 @@ void PeerLink::on_read(size_t bytes) {
     size_t batch_bytes = 0;
     const char* problem = "";
     const BatchParseResult parsed =
-        read_batch(in_.unread(), kMaxPeerResponseBytes, &batch, &batch_bytes, &problem);
+        read_batch(in_.unread(), state_ == State::kOpen ? kMaxReportBytes : kMaxPeerResponseBytes,
+                   &batch, &batch_bytes, &problem);
     if (parsed == BatchParseResult::kIncomplete) break;
     if (parsed == BatchParseResult::kInvalid || !handle_batch(batch.payload)) {
       ++shared_->counters.protocol_errors;

@@ -119,12 +119,12 @@ TEST_CASE("peer receiver: an unsupported version is rejected with the supported 
   client.send(hello_batch(7, 9));
   const auto welcome = read_single<pb::PeerWelcome>(client);
   CHECK(welcome.version() == 0);
-  CHECK(welcome.reject_reason() == "supported protocol versions are 5 to 5");
+  CHECK(welcome.reject_reason() == "supported protocol versions are 6 to 6");
   CHECK(client.read_to_end() == "");
   CHECK(side.shared->counters.connections_rejected == 1);
   // A newer node that still supports this version is accepted.
   RawClient newer(side.port);
-  newer.send(hello_batch(1, 5));
+  newer.send(hello_batch(1, 8));
   CHECK(read_single<pb::PeerWelcome>(newer).version() == kMaxPeerVersion);
 }
 

@@ -5,7 +5,10 @@
 #include <chrono>
 
 #include "core/redis/job.h"
+#include "core/types/redis/commands/functions.h"
 #include "core/types/redis/commands/text.h"
+#include "core/types/redis/data/number_text.h"
+#include "io/keyspace/keyspace_monitor.h"
 #include "io/net/steady_time.h"
 
 namespace vordb::io {
@@ -18,6 +21,7 @@ constexpr uint64_t kLargeRedisBytes = 64u << 10;
 constexpr uint64_t kMaxHeldReplyBytes = 192u << 20;
 
 constexpr size_t kMessageBatchBytes = 32u << 10;
+constexpr char kSlowLogThreshold[] = "slowlog-log-slower-than";
 
 // A web page can make a browser send an HTTP request whose body consists of inline commands.
 bool looks_like_http(std::string_view name) {
@@ -41,8 +45,8 @@ RedisConnection::RedisConnection(Socket socket, const std::shared_ptr<SharedRedi
     : PipelinedConnection(std::move(socket), shared, slot_id),
       server_state_(*shared),
       session_(*this, {}) {
-  session_.client.id = shared->node->new_client_id();
-  session_.client.address = login_.address();
+  session_.client.id = record_.id;
+  session_.client.address = record_.address;
   session_.client.connected_at_us = wall_us();
   session_.update_client_list();
 }
@@ -69,6 +73,48 @@ std::optional<ClientError> RedisConnection::log_in(const Credentials& credential
   return error;
 }
 
+// Applications also use PING, so it fails only where a load balancer depends on it.
+bool RedisConnection::fails_health_checks() const {
+  const uint64_t since_us = activity().draining_since_us();
+  return since_us != 0 && record_.connected_us >= since_us && !has_used_database_ &&
+         activity().is_probed(Protocol::kRedis, since_us);
+}
+
+std::vector<redis::ClientInfo> RedisConnection::clients() const {
+  std::vector<redis::ClientInfo> all = server_state_.node->clients();
+  const std::vector<pb::ClientReport> reports = activity().clients();
+  for (redis::ClientInfo& client : all) {
+    const auto report = std::ranges::lower_bound(reports, client.id, {}, &pb::ClientReport::id);
+    if (report == reports.end() || report->id() != client.id) continue;
+    client.idle_ms = report->idle_ms();
+    client.unsent_bytes = report->unsent_bytes();
+  }
+  return all;
+}
+
+std::vector<redis::SlowRequest> RedisConnection::slow_log() const {
+  std::vector<redis::SlowRequest> requests;
+  for (const pb::SlowRequestReport& slow : activity().slow_requests()) {
+    requests.push_back({slow.id(), slow.time_ms(), slow.duration_us(), slow.operation(),
+                        slow.bucket(), slow.key(), slow.address(), slow.client_name()});
+  }
+  return requests;
+}
+
+// A negative threshold, which disables the slow log, corresponds to a huge unsigned one.
+std::map<std::string, std::string> RedisConnection::parameters() const {
+  std::map<std::string, std::string> all = server_state_.node->parameters();
+  all[kSlowLogThreshold] = std::to_string(int64_t(activity().slow_threshold_us()));
+  all["slowlog-max-len"] = std::to_string(NodeActivity::kSlowLogEntries);
+  return all;
+}
+
+bool RedisConnection::set_parameter(const std::string& name, std::string_view value) {
+  if (name != kSlowLogThreshold) return server_state_.node->set_parameter(name, value);
+  activity().set_slow_threshold_us(uint64_t(redis::parse_integer(value).value_or(0)));
+  return true;
+}
+
 // ---- input ----
 
 bool RedisConnection::is_backlogged() const {
@@ -88,7 +134,9 @@ void RedisConnection::handle_input() {
   if (is_disconnected_) session_.disconnect();
   session_.resume_jobs();
   while (!is_closed_ && !close_when_done_ && !is_paused() && !is_backlogged() && parse_next()) {
-    if (!parser_.arguments().empty() && !session_.can_start(parser_.arguments())) break;
+    if (!parser_.arguments().empty() &&
+        (!session_.can_start(parser_.arguments()) || awaits_key_counts()))
+      break;
     has_parsed_command_ = false;
     in_.consume(parser_.consumed_bytes());
     if (!parser_.arguments().empty()) start_command();
@@ -111,12 +159,36 @@ bool RedisConnection::parse_next() {
   return has_parsed_command_;
 }
 
+// Returns true while the parsed command is an INFO that waits for a new estimate.
+bool RedisConnection::awaits_key_counts() {
+  if (parser_.arguments()[0].size() != 4 || !redis::matches_keyword(parser_.arguments()[0], "info"))
+    return false;
+  if (key_counts_ == KeyCounts::kRequested && !no_more_input_) return true;
+  KeyspaceMonitor* const keyspace = server_state_.node->keyspace();
+  if (std::exchange(key_counts_, KeyCounts::kNotRequested) != KeyCounts::kNotRequested ||
+      !keyspace || no_more_input_ || login_.user() == kNoUser || keyspace->is_fresh())
+    return false;
+  key_counts_ = KeyCounts::kRequested;
+  keyspace->await_usage(shared_->loop, [this, alive = shared_from_this()] {
+    key_counts_ = KeyCounts::kAvailable;
+    resume();
+  });
+  return true;
+}
+
+uint32_t RedisConnection::number_of(uint32_t command_id) const {
+  const uint32_t newest = ring_.newest_number();
+  return newest - ((newest - command_id) & redis::Session::kCommandIdMask);
+}
+
 uint32_t RedisConnection::push_command(const redis::Command* command, size_t bytes) {
   const uint32_t number = ring_.push();
   RedisCommand& pending = ring_.at(number);
   pending.command = command;
   pending.bytes = uint32_t(bytes);
   pending.start_us = last_active_us_;
+  pending.timing = {};
+  pending.key.clear();
   in_flight_bytes_ += bytes;
   return number;
 }
@@ -130,7 +202,19 @@ void RedisConnection::start_command() {
     close_when_done_ = true;
     return;
   }
-  session_.start(push_command(command, parser_.consumed_bytes()), arguments, parser_.encoded());
+  const uint32_t number = push_command(command, parser_.consumed_bytes());
+  if (command) {
+    // The first key of a script follows its source and the number of keys.
+    const size_t key_index =
+        command->has(redis::Command::kScript) && command->on_key ? 3 : size_t(command->keys.first);
+    if (key_index != 0 && key_index < arguments.size()) {
+      ring_.at(number).key.assign(arguments[key_index].substr(0, kMaxReportedKeyBytes));
+      has_used_database_ = true;
+    }
+    has_checked_health_ |= command->procedure == redis::procedure::ping ||
+                           command->procedure == redis::procedure::role;
+  }
+  session_.start(number, arguments, parser_.encoded());
 }
 
 void RedisConnection::fail_and_close(std::string_view error) {
@@ -154,8 +238,7 @@ void RedisConnection::send_messages() {
 }
 
 void RedisConnection::respond(uint32_t command_id, std::string_view reply) {
-  const uint32_t newest = ring_.newest_number();
-  const uint32_t number = newest - ((newest - command_id) & redis::Session::kCommandIdMask);
+  const uint32_t number = number_of(command_id);
   const redis::Command* const command = ring_.at(number).command;
   const bool writes = command && command->has(redis::Command::kWrites);
   const bool reads = command && command->flags == redis::Command::kReads;
@@ -166,8 +249,13 @@ void RedisConnection::respond(uint32_t command_id, std::string_view reply) {
     const Operation operation = writes  ? Operation::kRedisWrite
                                 : reads ? Operation::kRedisRead
                                         : Operation::kPing;
-    shared_->metrics.record_request(operation, Protocol::kRedis, status_of_reply(reply),
-                                    steady_us() - pending.start_us);
+    const RequestStatus status = status_of_reply(reply);
+    if (reads && status == RequestStatus::kNotFound) record_.misses.add(1);
+    if (reads && status == RequestStatus::kOk && !pending.key.empty()) record_.hits.add(1);
+    const bool has_timing = pending.timing.local_us + pending.timing.remote_us != 0;
+    record_request({operation, status, pending.start_us, login_.user(),
+                    has_timing ? pending.timing : std::exchange(job_timing_, {}),
+                    session_.client.database, pending.key, command ? command->name : "unknown"});
     in_flight_bytes_ -= pending.bytes;
     if (!is_closed_) out->append(reply);
   });
@@ -175,6 +263,14 @@ void RedisConnection::respond(uint32_t command_id, std::string_view reply) {
 }
 
 bool RedisConnection::complete(uint32_t number, ClientReply&& reply) {
+  const auto total_us = [](const RequestTiming& timing) {
+    return timing.local_us + timing.remote_us;
+  };
+  if (const std::optional<uint32_t> command_id = redis::Session::command_of(number)) {
+    ring_.at(number_of(*command_id)).timing = reply.timing;
+  } else if (total_us(reply.timing) > total_us(job_timing_)) {
+    job_timing_ = reply.timing;
+  }
   session_.complete(number, std::move(reply));
   if (is_closed_) update_held_bytes();
   after_complete();
@@ -205,6 +301,8 @@ void RedisConnection::finish() {
 
 void RedisConnection::on_closed() {
   server_state_.node->remove_client(session_.client.id);
+  if (has_checked_health_ && !has_used_database_ && activity().draining_since_us() == 0)
+    activity().record_probe(Protocol::kRedis, steady_us());
   session_.end_subscriptions();
   session_.disconnect();
   update_held_bytes();

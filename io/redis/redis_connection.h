@@ -30,6 +30,8 @@ struct RedisCommand : PendingRequest {
   const redis::Command* command = nullptr;  // null for an unknown command
   uint32_t bytes = 0;                       // request size
   uint64_t start_us = 0;
+  std::string key;  // the first key, truncated
+  RequestTiming timing;
 
   void reset() {
     completed = false;
@@ -72,6 +74,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
     return is_closed_ ? is_within_budget() : ServerConnection::try_make_room();
   }
   bool is_ready() const override { return shared_->backend.is_ready(); }
+  bool fails_health_checks() const override;
   const Configuration& configuration() const override {
     return shared_->access.authenticator.configuration();
   }
@@ -95,20 +98,24 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   void audit_reply(const std::string& bucket, ClientReply* reply) override {
     login_.audit_reply(login_.user(), reply->operation, bucket, reply);
   }
-  redis::ServerInfo server_info() const override { return server_state_.node->server_info(); }
+  redis::ServerInfo server_info() const override {
+    return server_state_.node->server_info(activity(), configuration().ring_size);
+  }
   void update_client_list(const redis::ClientInfo& client) override {
+    activity().set_client_name(record_, client.name);
     if (!is_closed_) server_state_.node->update_client_list(client);
   }
-  std::vector<redis::ClientInfo> clients() const override { return server_state_.node->clients(); }
-  std::map<std::string, std::string> parameters() const override {
-    return server_state_.node->parameters();
-  }
-  bool set_parameter(const std::string& name, std::string_view value) override {
-    return server_state_.node->set_parameter(name, value);
-  }
+  std::vector<redis::ClientInfo> clients() const override;
+  bool close_client(uint64_t id) override { return activity().close_client(id); }
+  std::vector<redis::SlowRequest> slow_log() const override;
+  void reset_slow_log() override { activity().reset_slow_log(); }
+  std::map<std::string, std::string> parameters() const override;
+  bool set_parameter(const std::string& name, std::string_view value) override;
 
   void send_messages();
   bool parse_next();
+  bool awaits_key_counts();
+  uint32_t number_of(uint32_t command_id) const;
   void start_command();
   uint32_t push_command(const redis::Command* command, size_t bytes);
   void fail_and_close(std::string_view error);
@@ -121,6 +128,12 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   // The parser holds a complete command that cannot start yet. The command points into `in_`, so
   // that buffer must not change meanwhile.
   bool has_parsed_command_ = false;
+  enum class KeyCounts : uint8_t { kNotRequested, kRequested, kAvailable };
+  KeyCounts key_counts_ = KeyCounts::kNotRequested;  // for that command, if it is INFO
+  RequestTiming job_timing_;  // of the slowest request of the jobs since one last finished
+  // A connection that closes after a health check, without having used a database, is a probe.
+  bool has_checked_health_ = false;
+  bool has_used_database_ = false;
 };
 
 }  // namespace vordb::io

@@ -2,9 +2,12 @@
 
 #include <unistd.h>
 
+#include <sys/resource.h>
 #include <algorithm>
 #include <utility>
 
+#include "io/activity/node_activity.h"
+#include "io/keyspace/keyspace_monitor.h"
 #include "io/metrics/metrics_process.h"
 #include "io/net/steady_time.h"
 
@@ -19,16 +22,47 @@ constexpr size_t kMaxParameters = 256;
 RedisNodeState::RedisNodeState(std::string version, std::string node_id)
     : version_(std::move(version)), node_id_(std::move(node_id)), started_us_(steady_us()) {}
 
-redis::ServerInfo RedisNodeState::server_info() const {
+redis::ServerInfo RedisNodeState::server_info(const NodeActivity& activity, uint32_t ring_size) {
   const uint64_t resident_bytes = process_resident_bytes();
+  const ProtocolTotals totals = activity.totals(Protocol::kRedis);
+  rusage cpu{};
+  getrusage(RUSAGE_SELF, &cpu);
+  const auto to_us = [](const timeval& time) {
+    return uint64_t(time.tv_sec * 1'000'000 + time.tv_usec);
+  };
+  std::map<BucketId, redis::ServerInfo::KeyCounts> key_counts;
+  const pb::UsageReport usage =
+      (keyspace_ ? keyspace_->usage() : std::nullopt).value_or(pb::UsageReport());
+  for (const pb::BucketUsageReport& share : usage.buckets()) {
+    if (share.partitions() == 0) continue;
+    key_counts[share.bucket_id()] = {share.keys() * ring_size / share.partitions(),
+                                     share.expiring_keys() * ring_size / share.partitions()};
+  }
   const std::lock_guard lock(mutex_);
+  if (const uint64_t elapsed_us = steady_us() - rate_start_us_;
+      elapsed_us >= 1'000'000 && totals.requests >= rate_start_commands_) {
+    commands_per_second_ =
+        (totals.requests - std::exchange(rate_start_commands_, totals.requests)) * 1'000'000 /
+        elapsed_us;
+    rate_start_us_ += elapsed_us;
+  }
   return {.version = version_,
           .node_id = node_id_,
           .port = port_,
           .process_id = uint64_t(getpid()),
           .uptime_seconds = (steady_us() - started_us_) / 1'000'000,
           .resident_bytes = resident_bytes,
-          .connected_clients = clients_.size()};
+          .connected_clients = clients_.size(),
+          .connections = totals.connections,
+          .commands = totals.requests,
+          .received_bytes = totals.received_bytes,
+          .sent_bytes = totals.sent_bytes,
+          .hits = totals.hits,
+          .misses = totals.misses,
+          .commands_per_second = commands_per_second_,
+          .user_cpu_us = to_us(cpu.ru_utime),
+          .system_cpu_us = to_us(cpu.ru_stime),
+          .key_counts = std::move(key_counts)};
 }
 
 void RedisNodeState::update_client_list(const redis::ClientInfo& client) {

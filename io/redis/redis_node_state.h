@@ -15,6 +15,9 @@
 
 namespace vordb::io {
 
+class KeyspaceMonitor;
+class NodeActivity;
+
 class RedisNodeState {
  public:
   RedisNodeState(std::string version, std::string node_id);
@@ -22,9 +25,12 @@ class RedisNodeState {
   // The port of the listener; 0 if there is none.
   uint16_t port() const { return port_; }
   void set_port(uint16_t port) { port_ = port; }
-  redis::ServerInfo server_info() const;
+  // The source of the key counts; null if there is none. Set it before the shards start.
+  KeyspaceMonitor* keyspace() const { return keyspace_; }
+  void set_keyspace(KeyspaceMonitor* keyspace) { keyspace_ = keyspace; }
 
-  uint64_t new_client_id() { return ++last_client_id_; }
+  redis::ServerInfo server_info(const NodeActivity& activity, uint32_t ring_size);
+
   void update_client_list(const redis::ClientInfo& client);
   void remove_client(uint64_t id);
   std::vector<redis::ClientInfo> clients() const;
@@ -45,7 +51,7 @@ class RedisNodeState {
   const std::string node_id_;
   const uint64_t started_us_;
   std::atomic<uint16_t> port_ = 0;
-  std::atomic<uint64_t> last_client_id_ = 0;
+  KeyspaceMonitor* keyspace_ = nullptr;
 
   std::mutex services_mutex_;
   redis::NodeServices services_;
@@ -53,6 +59,10 @@ class RedisNodeState {
   mutable std::mutex mutex_;
   std::map<uint64_t, redis::ClientInfo> clients_;
   std::map<std::string, std::string> parameters_;
+  // The command rate is measured between calls of server_info() that are at least a second apart.
+  uint64_t rate_start_us_ = started_us_;
+  uint64_t rate_start_commands_ = 0;
+  uint64_t commands_per_second_ = 0;
 };
 
 }  // namespace vordb::io

@@ -90,14 +90,62 @@ void SpaceReclaimer::record_skipped_tombstones(Family family, uint64_t count) {
 void SpaceReclaimer::run() {
   std::unique_lock lock(mutex_);
   while (!stop_) {
-    wake_.wait_for(lock, std::chrono::milliseconds(options_.interval_ms));
+    if (!full_compaction_.is_running)
+      wake_.wait_for(lock, std::chrono::milliseconds(options_.interval_ms));
     lock.unlock();
     run_round();
     lock.lock();
   }
 }
 
+void SpaceReclaimer::request_full_compaction() {
+  const std::lock_guard lock(mutex_);
+  if (!full_compaction_.is_running)
+    full_compaction_ = {.is_running = true, .families = uint32_t(states_.size() - 1)};
+  wake_.notify_one();
+}
+
+CompactionStatus SpaceReclaimer::full_compaction() {
+  const std::lock_guard lock(mutex_);
+  return full_compaction_;
+}
+
+// One family at a time bounds the CPU time and the temporary space.
+void SpaceReclaimer::run_full_compaction() {
+  CompactionStatus progress = full_compaction();
+  while (progress.is_running) {
+    rocksdb::ColumnFamilyHandle* const handle =
+        families_.at(Family(progress.compacted_families + 1));
+    const auto measure = [&] {
+      return measure_family(db_, handle).value_or(FamilyUsage{}).total_bytes();
+    };
+    rocksdb::CompactRangeOptions options;
+    options.exclusive_manual_compaction = false;
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+    options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
+    options.blob_garbage_collection_age_cutoff = 1;
+    const uint64_t before = measure();
+    const rocksdb::Status status = families_.has_corruption()
+                                       ? rocksdb::Status::Corruption("the store has corrupt files")
+                                       : db_.CompactRange(options, handle, nullptr, nullptr);
+    if (status.ok()) {
+      ++progress.compacted_families;
+      progress.bytes_before += before;
+      progress.bytes_after += measure();
+    } else {
+      progress.error = status.ToString();
+    }
+    progress.is_running = status.ok() && !stop_ && progress.compacted_families < progress.families;
+    // The write-ahead logs hold the deleted data too, until every family in them is flushed.
+    if (status.ok() && !progress.is_running)
+      db_.Flush({}, {families_.default_family(), families_.at(kMetaFamily)}).PermitUncheckedError();
+    const std::lock_guard lock(mutex_);
+    full_compaction_ = progress;
+  }
+}
+
 void SpaceReclaimer::run_round() {
+  run_full_compaction();
   const uint64_t interval_us = options_.interval_ms * 1000;
   bool reclaimed = false;
   for (size_t index = kMetaFamily + 1; index < states_.size(); ++index) {

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "core/env/batch.h"
+#include "io/net/compaction_status.h"
 
 namespace rocksdb {
 class DB;
@@ -45,6 +46,10 @@ class SpaceReclaimer {
   // Reports that a scan has stepped over `count` tombstones. Thread-safe.
   void record_skipped_tombstones(Family family, uint64_t count);
 
+  // Has the next round compact all data families, unless that is in progress. Both are thread-safe.
+  void request_full_compaction();
+  CompactionStatus full_compaction();
+
   // Examines the families whose next check is due, and compacts those that need it. Blocks until
   // done.
   void run_round();
@@ -69,6 +74,7 @@ class SpaceReclaimer {
 
   bool poll_due(Family family, uint64_t now_us);
   Outcome reclaim(Family family, bool ranges_only, bool has_recent_writes);
+  void run_full_compaction();
   void run();
 
   rocksdb::DB& db_;
@@ -79,6 +85,7 @@ class SpaceReclaimer {
 
   std::mutex mutex_;
   std::condition_variable wake_;
+  CompactionStatus full_compaction_;  // guarded by mutex_
   std::atomic<bool> stop_{false};
   std::thread thread_;
 };

@@ -123,11 +123,10 @@ void FrameConnection::handle_frame(std::string_view frame) {
   pending.by_bucket_type = request.is_generic_get;
   pending.bytes = uint32_t(frame.size());
   pending.start_us = last_active_us_;
-  pending.key.assign(mutates(request.operation) ? std::string_view()
-                                                : std::string_view(request.key));
+  pending.key.assign(request.key, 0,
+                     mutates(request.operation) ? kMaxReportedKeyBytes : std::string::npos);
   pending.user = request.user;
-  if (login_.is_audited(request.operation))
-    pending.bucket.assign(coordinator::target_bucket_name(request));
+  pending.bucket.assign(coordinator::target_bucket_name(request));
   in_flight_bytes_ += pending.bytes;
   adjust_held_bytes(pending.bytes);
   submit(number, std::move(request));
@@ -145,6 +144,7 @@ void FrameConnection::reject(uint32_t request_id, ClientError error, uint32_t by
   pending.start_us = last_active_us_;
   pending.user = kNoUser;
   pending.key.clear();
+  pending.bucket.clear();
   in_flight_bytes_ += bytes;
   adjust_held_bytes(bytes);
   complete(number, ClientReply::from_error(std::move(error)));
@@ -172,9 +172,9 @@ void FrameConnection::write_response(const FrameRequest& pending, ClientReply&& 
                                      std::string* out) {
   login_.audit_reply(pending.user, pending.operation, pending.bucket, &reply);
   if (pending.count_in_metrics) {
-    shared_->metrics.record_request(
-        operation_for_metrics(pending.operation, pending.by_bucket_type, reply), Protocol::kTcp,
-        classify_reply(reply), steady_us() - pending.start_us);
+    record_request({operation_for_metrics(pending.operation, pending.by_bucket_type, reply),
+                    classify_reply(reply), pending.start_us, pending.user, reply.timing,
+                    pending.bucket, pending.key});
   }
   in_flight_bytes_ -= pending.bytes;
   adjust_held_bytes(-int64_t(pending.bytes));

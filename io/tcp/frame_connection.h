@@ -32,8 +32,8 @@ struct FrameRequest : PendingRequest {
   bool count_in_metrics = true;
   uint32_t bytes = 0;  // request size
   uint64_t start_us = 0;
-  std::string key;     // echoed in the response
-  std::string bucket;  // for the audit log
+  std::string key;     // echoed in the response to a read; otherwise truncated
+  std::string bucket;  // for the audit log and the slow log
 
   void reset() {
     completed = false;

@@ -58,7 +58,11 @@ class FakeNodeAdmin : public NodeAdmin {
     done(outcome);
   }
   void save_recording(AdminCallback<AdminOutcome> done) override { done(outcome); }
-  void start_scrub(AdminCallback<AdminOutcome> done) override { done(outcome); }
+  void start_scrub(std::string, AdminCallback<AdminOutcome> done) override { done(outcome); }
+  void scrub_status(AdminCallback<ScrubInfo> done) override { done({}); }
+  void member_reports(AdminCallback<MemberReports> done) override { done({}); }
+  void largest_keys(bool, AdminCallback<LargestKeys> done) override { done({}); }
+  void compaction(bool, AdminCallback<CompactionStatus> done) override { done({}); }
   // Responds from another thread, as a real scrape of several shards does.
   void metrics(AdminCallback<std::string> done) override {
     std::thread([done = std::move(done)] { done("# HELP x y\n# TYPE x counter\nx 1\n"); }).join();

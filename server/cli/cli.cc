@@ -212,6 +212,7 @@ void declare_commands(CLI::App& app, Cli& cli) {
   declare_bucket_commands(app, cli);
   declare_cluster_commands(app, cli);
   declare_check_command(app, cli);
+  declare_activity_commands(app, cli);
   declare_user_commands(app, cli);
   declare_security_commands(app, cli);
   declare_dump_command(app, cli);

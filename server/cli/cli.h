@@ -84,6 +84,7 @@ void declare_commands(CLI::App& app, Cli& cli);
 void declare_data_commands(CLI::App& app, Cli& cli);
 void declare_bucket_commands(CLI::App& app, Cli& cli);
 void declare_cluster_commands(CLI::App& app, Cli& cli);
+void declare_activity_commands(CLI::App& app, Cli& cli);
 void declare_check_command(CLI::App& app, Cli& cli);
 void declare_user_commands(CLI::App& app, Cli& cli);
 void declare_security_commands(CLI::App& app, Cli& cli);

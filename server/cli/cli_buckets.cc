@@ -43,6 +43,49 @@ int list_buckets(Cli& cli) {
   return print_json(cli, json);
 }
 
+// Returns a copy of the connection options that prints nothing, for optional requests.
+Cli quiet_copy(const Cli& cli, std::ostream& discarded) {
+  Cli quiet{cli.in, discarded, discarded};
+  quiet.host = cli.host;
+  quiet.tcp_port = cli.tcp_port;
+  quiet.http_port = cli.http_port;
+  quiet.timeout_ms = cli.timeout_ms;
+  quiet.client = cli.client;
+  return quiet;
+}
+
+// Returns the bucket's row of /admin/usage, or an empty object if that is not available.
+Json find_usage(Cli& cli, const std::string& name) {
+  std::ostringstream discarded;
+  Cli quiet = quiet_copy(cli, discarded);
+  Json usage;
+  // The default HTTP port may belong to another cluster than the given TCP port.
+  if ((cli.explicitly_set.http_port || !cli.explicitly_set.tcp_port) &&
+      cli_http_call(quiet, "GET", "/admin/usage", "", cli.timeout_ms, &usage) == kCliOk) {
+    for (const Json& bucket : usage.at("buckets")) {
+      if (bucket.at("name") == name) return bucket;
+    }
+  }
+  if (!cli.json)
+    cli.err << "note: key counts and sizes need --http-port and the permission `monitor`\n";
+  return Json::object();
+}
+
+void print_usage(Cli& cli, const Json& usage) {
+  cli.out << fmt::format("\n{}{} keys, {} per copy\n",
+                         usage.at("exact").get<bool>() ? "" : "about ",
+                         usage.at("keys").get<uint64_t>(), size_text(usage.at("bytes")));
+  TextTable table({"node", ">keys", ">size"});
+  for (const Json& node : usage.at("nodes"))
+    table.add({node.at("node_id").get<std::string>(), node.at("keys").dump(),
+               size_text(node.at("bytes"))});
+  cli.out << table.to_string();
+  if (!usage.contains("pending")) return;
+  cli.out << fmt::format("\nA change to write quorum {} and read quorum {} is in progress.\n",
+                         usage["pending"].at("write_quorum").dump(),
+                         usage["pending"].at("read_quorum").dump());
+}
+
 int show_bucket(Cli& cli, const std::string& name) {
   pb::Request request;
   pb::Response response;
@@ -52,8 +95,30 @@ int show_bucket(Cli& cli, const std::string& name) {
     print_error(cli, "NOT_FOUND", "bucket not found", "", "rejected");
     return kCliNotFound;
   }
-  return cli.json ? print_json(cli, bucket_json(response.buckets().buckets(0)))
-                  : print_buckets(cli, response.buckets());
+  Json json = bucket_json(response.buckets().buckets(0));
+  const Json usage = find_usage(cli, name);
+  for (const auto& [field, value] : usage.items()) {
+    if (field != "name") json[field] = value;
+  }
+  if (cli.json) return print_json(cli, json);
+  print_buckets(cli, response.buckets());
+  if (usage.contains("keys") && !usage["keys"].is_null()) print_usage(cli, usage);
+  return kCliOk;
+}
+
+int update_bucket(Cli& cli, const std::string& name, const Json& body) {
+  std::string target = "/buckets/";
+  for (const char byte : name) target += fmt::format("%{:02X}", uint8_t(byte));
+  Json json;
+  const int status = cli_http_call(cli, "PATCH", target, body.dump(),
+                                   std::max(cli.timeout_ms, kChangeTimeoutMs), &json);
+  if (status != kCliOk) return status;
+  if (cli.json) {
+    print_json(cli, json);
+  } else {
+    cli.out << "ok\n";
+  }
+  return report_gaps(cli, json);
 }
 
 int change_buckets(Cli& cli, const pb::Request& request) {
@@ -67,12 +132,7 @@ int change_buckets(Cli& cli, const pb::Request& request) {
 // Best effort: the user may lack the permission to list the members.
 void warn_of_small_sites(const Cli& cli, const std::string& bucket) {
   std::ostringstream discarded;
-  Cli quiet{cli.in, discarded, discarded};
-  quiet.host = cli.host;
-  quiet.tcp_port = cli.tcp_port;
-  quiet.http_port = cli.http_port;
-  quiet.timeout_ms = cli.timeout_ms;
-  quiet.client = cli.client;
+  Cli quiet = quiet_copy(cli, discarded);
   pb::Request request;
   pb::Response response;
   request.mutable_get_bucket()->set_name(bucket);
@@ -130,6 +190,36 @@ int ping(Cli& cli) {
   if (cli.json) return print_json(cli, {{"ok", true}, {"milliseconds", ms}});
   cli.out << fmt::format("pong in {:.2f} ms, including connection setup\n", ms);
   return kCliOk;
+}
+
+void declare_update(CLI::App& bucket, Cli& cli) {
+  const auto name = std::make_shared<std::string>();
+  const auto body = std::make_shared<Json>(Json::object());
+  CLI::App* command = bucket.add_subcommand("update", "Change the quorums or the TTL of a bucket");
+  command->add_option("name", *name, "Bucket name")->required();
+  const auto add_number = [&](const char* flag, const char* field, int64_t max, const char* help) {
+    return command
+        ->add_option_function<int64_t>(
+            flag, [body, field](int64_t v) { (*body)[field] = v; }, help)
+        ->check(CLI::Range(int64_t{0}, max));
+  };
+  add_number("--ttl", "ttl_seconds", 3153600000,
+             "Set the TTL of later writes in seconds; it cannot change from or to 0");
+  CLI::Option* w = add_number("--w", "write_quorum", 9, "Set the write quorum");
+  CLI::Option* r = add_number("--r", "read_quorum", 9, "Set the read quorum");
+  command
+      ->add_option_function<std::string>(
+          "--consistency", [body](const std::string& v) { (*body)["consistency"] = v; },
+          "Set both quorums from a preset: eventual, session, consistent or paranoid")
+      ->check(CLI::IsMember(consistency_names()))
+      ->excludes(w)
+      ->excludes(r);
+  command->add_flag_callback(
+      "--accept-loss", [body] { (*body)["accept_loss"] = true; },
+      "Proceed even if requests may fail for lack of a quorum");
+  command->callback([&cli, name, body] {
+    cli.action = [&cli, name, body] { return update_bucket(cli, *name, *body); };
+  });
 }
 
 void declare_create(CLI::App& bucket, Cli& cli) {
@@ -195,11 +285,12 @@ void declare_bucket_commands(CLI::App& app, Cli& cli) {
   bucket->require_subcommand(1);
   bucket->fallthrough();
   declare_create(*bucket, cli);
+  declare_update(*bucket, cli);
   bucket->add_subcommand("list", "List all buckets")->callback([&cli] {
     cli.action = [&cli] { return list_buckets(cli); };
   });
   const auto name = std::make_shared<std::string>();
-  command = bucket->add_subcommand("show", "Show the settings of a bucket");
+  command = bucket->add_subcommand("show", "Show the settings and the size of a bucket");
   command->add_option("name", *name, "Bucket name")->required();
   command->callback(
       [&cli, name] { cli.action = [&cli, name] { return show_bucket(cli, *name); }; });

@@ -428,8 +428,8 @@ void declare_cluster_operations(CLI::App& app, Cli& cli) {
               "Remove a failed member and rebuild its replicas on other nodes");
   add_removal(app, cli, "force", "Continue with the survivors after permanently losing a majority");
   add_show(app, cli, "repair", "Show the replication backlog", "GET", "/admin/repair");
-  add_show(app, cli, "full-sync", "Start a scrub: compare all of this node's data with its peers",
-           "POST", "/admin/full-sync");
+  add_show(app, cli, "full-sync", "Start a scrub, like `scrub start --no-wait`", "POST",
+           "/admin/full-sync");
 }
 
 }  // namespace

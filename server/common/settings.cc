@@ -216,7 +216,15 @@ const Setting kTable[] = {
      .min = 0,
      .max = 30 * kDayMs,
      .description = "Interval between scrubs, which compare all entries of a partition across its "
-                    "replicas, in ms; 0 = only on demand (`vordb-cli cluster full-sync`)."},
+                    "replicas, in ms; 0 = only on demand (`vordb-cli scrub start`)."},
+    {.name = "shutdown_delay_ms",
+     .group = "Cluster",
+     .member = &S::shutdown_delay_ms,
+     .min = 0,
+     .max = 600'000,
+     .description =
+         "Time for which a stopping node keeps serving while it reports that it is not ready, in "
+         "ms. Applies only to a member of a cluster whose readiness is probed regularly."},
     {.name = "ring_gossip_interval_ms",
      .group = "Cluster",
      .member = &S::ring_gossip_interval_ms,
@@ -295,6 +303,13 @@ const Setting kTable[] = {
      .description = "Maximum size of a binary protocol frame or a Redis command, and of the data "
                     "in an HTTP response "
                     "before JSON encoding, in MiB."},
+    {.name = "slow_request_ms",
+     .group = "Limits",
+     .member = &S::slow_request_ms,
+     .min = 0,
+     .max = kDayMs,
+     .description =
+         "Latency from which a request is added to the slow log, in ms; 0 = every request."},
     {.name = "idle_timeout_ms",
      .group = "Limits",
      .member = &S::idle_timeout_ms,

@@ -47,6 +47,8 @@ struct Settings {
 
   uint64_t sync_interval_ms = 1000;
   uint64_t scrub_interval_ms = 86400000;
+  uint64_t shutdown_delay_ms = 7000;
+  uint64_t slow_request_ms = 100;
   uint64_t ring_gossip_interval_ms = 5000;
   uint64_t write_quorum_timeout_ms = 5000;
   uint64_t read_quorum_timeout_ms = 3000;

@@ -2,6 +2,7 @@
 
 import copy
 import re
+import socket
 import sys
 import time
 import unittest
@@ -13,7 +14,7 @@ import yaml
 
 from harness import ENVIRONMENT, SOURCE_DIR, Node, SystemTest, run, wait_until
 
-METHODS = ("get", "put", "post", "delete")
+METHODS = ("get", "put", "post", "patch", "delete")
 OPENAPI_SCHEMA = Path("/usr/share/openapi-specification/schemas/v3.0/schema.yaml")
 
 
@@ -28,6 +29,8 @@ def inline_references(node, document):
         for name in node["$ref"].split("/")[1:]:
             target = target[name]
         return inline_references(target, document)
+    if node.get("nullable"):
+        node = {**node, "type": [node["type"], "null"]}
     result = {name: inline_references(value, document) for name, value in node.items()}
     if result.get("type") == "object":
         result.setdefault("additionalProperties", False)
@@ -105,6 +108,8 @@ class OpenApiTest(SystemTest):
             self.call("put", path, {"value": ""}, bucket="lww", key=key)
         page = self.call("get", "/bucket/{bucket}", bucket="lww", limit=1).json()
         self.call("get", "/bucket/{bucket}", bucket="lww", after=page["next"])
+        self.call("patch", "/buckets/{bucket}", {"ttl_seconds": 60}, bucket="lww")
+        self.call("patch", "/buckets/{bucket}", {"write_quorum": 2}, bucket="lww", status=409)
         self.call("get", "/buckets")
         self.call("get", "/buckets/{bucket}", bucket="lww")
 
@@ -125,8 +130,24 @@ class OpenApiTest(SystemTest):
 
     def check_monitoring(self, node):
         for path in ("/healthz", "/status", "/metrics", "/console", "/openapi.yaml", "/admin/health",
-                     "/admin/members", "/admin/ring", "/admin/handoff", "/admin/repair"):
+                     "/admin/members", "/admin/ring", "/admin/handoff", "/admin/repair", "/admin/scrub",
+                     "/admin/usage", "/admin/slowlog", "/admin/hot-keys", "/admin/largest-keys", "/admin/clients",
+                     "/admin/slow-clients", "/admin/compaction"):
             self.call("get", path, node=node)
+
+    def check_operations(self):
+        self.call("post", "/admin/reset-slowlog", {"threshold_ms": 0})
+        self.call("put", "/kv/{key}", {"value": "text"}, key="k")
+        self.call("post", "/admin/find-largest-keys")
+        self.call("post", "/admin/compact")
+        self.call("post", "/admin/drain")
+        self.call("get", "/readyz", draining_status=404, status=404)
+        self.call("post", "/admin/resume")
+        with socket.create_connection(("127.0.0.1", self.node.http_port)) as idle:
+            (client,) = wait_until("the client is listed", lambda: [
+                each for each in self.call("get", "/admin/clients").json()["clients"]
+                if each["address"] == "%s:%d" % idle.getsockname()])
+            self.call("post", "/admin/close-client", {"id": client["id"]})
 
     def check_membership(self):
         self.call("post", "/admin/plan", {"change": "join", "node_id": "n2", "zone": "z"})
@@ -157,6 +178,7 @@ class OpenApiTest(SystemTest):
         self.check_keys("/kv/{key}", "/set/{key}", "/counter/{key}", [{}] * 3)
         self.check_buckets()
         self.check_users()
+        self.check_operations()
         self.check_membership()
         self.assertEqual(self.untested, set())
 

@@ -24,11 +24,12 @@ struct WorkloadBucket {
   bool large_set = false;             // a set that is read in pages
   bool open_loop = false;             // used only by the fixed-rate load generator
   bool is_scripted = false;           // used only by scripted steps
+  bool change_quorums = false;        // used only by the BucketChangeLoad
   std::optional<uint32_t> site = {};  // the only site through which clients use it
 
-  bool has_random_clients() const { return !open_loop && !is_scripted; }
+  bool has_random_clients() const { return !open_loop && !is_scripted && !change_quorums; }
   VORDB_FIELDS(WorkloadBucket, config, keys, elements, max_value_bytes, is_default,
-               recreate_during_run, large_set, open_loop, is_scripted, site)
+               recreate_during_run, large_set, open_loop, is_scripted, change_quorums, site)
 };
 
 class WorkloadKeyspace {

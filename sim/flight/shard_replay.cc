@@ -191,10 +191,8 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
         observer_->on_log("cannot start: " + std::string(status.message()));
     } else if (kind_ == RecordKind::kTick) {
       shard_->tick(env);
-    } else if (kind_ == RecordKind::kEndTurn) {
-      shard_->end_turn(env);
     } else {
-      shard_->start_scrub(env);
+      shard_->end_turn(env);
     }
   }
 

@@ -35,8 +35,11 @@ const ClientReply* ClusterHarness::execute(size_t node, ClientRequest request) {
   return reply(client);
 }
 
-void ClusterHarness::start_scrub(size_t node) {
-  for (Shard& shard : edit(node).shards) shard.start_scrub(env(node));
+void ClusterHarness::start_scrub(size_t node, NodeNumber trusted_node) {
+  for (uint16_t shard = 0; shard < kShards; ++shard) {
+    edit(node).shards[shard].on_message(
+        {{ActorKind::kCoordinator, shard, {}}, ScrubCommand{trusted_node}}, env(node));
+  }
   settle();
 }
 

@@ -33,7 +33,7 @@ class ClusterHarness : public TestCluster {
   const ClientReply* execute(size_t node, ClientRequest request);
 
   // Admin requests. Both call settle() afterwards.
-  void start_scrub(size_t node);
+  void start_scrub(size_t node, NodeNumber trusted_node = 0);
   void change_cluster(size_t node, const ClusterChange& change);
   std::map<uint64_t, std::optional<ClientError>> change_replies;  // by request
 

@@ -32,6 +32,7 @@ struct Idle {
     harness.options.sync_interval_ms = defaults.sync_interval_ms;
     harness.options.ring_gossip_interval_ms = defaults.ring_gossip_interval_ms;
     harness.options.ttl_sweep_interval_ms = defaults.ttl_sweep_interval_ms;
+    harness.options.scrub_interval_ms = 0;  // each scrub commits the time of its verification
     for (size_t i = 0; i < nodes; ++i) harness.add_node();
     harness.run_for(30'000);
     REQUIRE(harness.shard(0).configuration()->members.size() == nodes);
@@ -216,7 +217,7 @@ TEST_CASE("idle: divergence between two owners is detected without any traffic")
   idle.harness.start_scrub(0);
   CHECK(idle.sum(&ShardStats::scrub_differences) == 0);
   idle.harness.run_for(15'000);
-  CHECK(idle.sum(&ShardStats::scrub_differences) == 1);
+  CHECK(idle.sum(&ShardStats::scrub_repairs) == 1);
 }
 
 TEST_CASE("idle: vnodes that were handed off count neither as replicas nor as lag") {

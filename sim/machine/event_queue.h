@@ -32,8 +32,9 @@ enum class EventKind : uint8_t {
   kScriptedStep,  // a scripted scenario step is due
   kRedisLoad,     // the Redis clients send their next requests
   kExit,          // a node that has handed over its homes exits if it is idle
+  kBucketChange,  // the next step of the BucketChangeLoad
 };
-inline constexpr int kEventKinds = int(EventKind::kExit) + 1;
+inline constexpr int kEventKinds = int(EventKind::kBucketChange) + 1;
 
 const char* to_string(EventKind kind);
 

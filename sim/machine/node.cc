@@ -242,7 +242,9 @@ bool SimNode::change_cluster(const ClusterChange& change) {
 void SimNode::start_scrub() {
   for (size_t index = 0; index < shards_.size(); ++index) {
     const auto shard = uint16_t(index);
-    call_shard(shard, [](Shard& target, Env& env) { target.start_scrub(env); });
+    call_shard(shard, [&](Shard& target, Env& env) {
+      target.on_message({{ActorKind::kCoordinator, shard, {}}, ScrubCommand{}}, env);
+    });
     after_call(shard);
   }
 }

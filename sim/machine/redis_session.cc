@@ -72,6 +72,10 @@ class SimRedisSession::Host final : redis::SessionHost {
   redis::ServerInfo server_info() const override { return {}; }
   void update_client_list(const redis::ClientInfo&) override {}
   std::vector<redis::ClientInfo> clients() const override { return {}; }
+  bool close_client(uint64_t) override { return false; }
+  std::vector<redis::SlowRequest> slow_log() const override { return {}; }
+  void reset_slow_log() override {}
+  bool fails_health_checks() const override { return false; }
   std::map<std::string, std::string> parameters() const override { return {}; }
   bool set_parameter(const std::string&, std::string_view) override { return false; }
 

@@ -15,7 +15,7 @@ constexpr const char* kStreamNames[] = {
     "unnamed",     "world",     "machine",     "shard",     "random",   "disk",
     "link",        "arrival",   "connection",  "client",    "requests", "pipeline",
     "fault",       "injection", "crash_point", "operator",  "knobs",    "fault_point_setup",
-    "fault_point", "users",     "permanent",   "open_loop", "redis"};
+    "fault_point", "users",     "permanent",   "open_loop", "redis",    "bucket_change"};
 constexpr const char* kDecisionNames[] = {"unnamed",
                                           "use_buffered",
                                           "first_start_time",

@@ -46,8 +46,9 @@ enum class StreamKind : uint8_t {
   kPermanentFaults,  // the choices of PermanentFaultInjector
   kOpenLoop,         // the choices of OpenLoopLoad, the fixed-rate write load
   kRedis,            // the requests of each Redis client
+  kBucketChange,     // the choices of BucketChangeLoad
 };
-inline constexpr size_t kStreamKinds = size_t(StreamKind::kRedis) + 1;
+inline constexpr size_t kStreamKinds = size_t(StreamKind::kBucketChange) + 1;
 const char* to_string(StreamKind kind);
 
 struct Stream {

@@ -75,7 +75,7 @@ const std::vector<KnobSpec>& knob_specs() {
       {"max_early_acks", &Knobs::max_early_acks, {0, 1}},
       {"scrub_records", &Knobs::scrub_records, {1, 10}},
       {"scrub_timeout_us", &Knobs::scrub_timeout_us, {500'000, 10'000'000}},
-      {"scrub_recheck_timeout_us", &Knobs::scrub_recheck_timeout_us, {5'000'000, 40'000'000}},
+      {"scrub_records_per_s", &Knobs::scrub_records_per_s, {5'000, 1'000'000}},
   };
   return kRows;
 }

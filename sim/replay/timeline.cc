@@ -32,6 +32,7 @@ Lane lane_of(const Event& event) {
     case EventKind::kOperator:
     case EventKind::kOpenLoop:
     case EventKind::kRedisLoad:
+    case EventKind::kBucketChange:
     case EventKind::kExit:
     case EventKind::kScriptedStep:
       return {};

@@ -147,6 +147,7 @@ const std::vector<std::string>& registered_scenarios() {
   static const std::vector<std::string> names = {"address-changes",
                                                  "bootstrap",
                                                  "bootstrap-by-seeds",
+                                                 "bucket-changes",
                                                  "buckets",
                                                  "clocks-and-disks",
                                                  "combined",

@@ -87,6 +87,11 @@ absl::Status check_bucket(const Scenario& scenario, size_t index) {
         "name", absl::StrCat("must be ", type.default_bucket, ", the default bucket of this type"));
   if (plan.is_default && config.ttl_seconds > 0)
     return bucket_error("ttl_seconds", "must be 0: default buckets have no TTL");
+  if (plan.change_quorums && (config.type != BucketType::kOrswot || config.ttl_seconds > 0 ||
+                              plan.recreate_during_run || scenario.workload.sites > 1))
+    return bucket_error(
+        "change_quorums",
+        "needs a set bucket without a TTL that is not recreated, and a single site");
   if (plan.recreate_during_run && (plan.is_default || config.ttl_seconds > 0))
     return bucket_error("recreate_during_run",
                         "must be false for default buckets and buckets with a TTL");

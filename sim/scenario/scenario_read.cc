@@ -66,6 +66,7 @@ void read_bucket(const Json& json, const NodeOptions& node, WorkloadBucket& plan
   read_value(json, "recreate_during_run", plan.recreate_during_run);
   read_value(json, "large_set", plan.large_set);
   read_value(json, "open_loop", plan.open_loop);
+  read_value(json, "change_quorums", plan.change_quorums);
   if (!plan.is_default) return;
   plan.config.replication_n = node.replication_n;
   plan.config.write_quorum = node.default_write_quorum;

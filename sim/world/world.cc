@@ -95,6 +95,7 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       permanent_faults_(scenario),
       open_loop_(scenario, *keyspace_),
       redis_load_(scenario),
+      bucket_changes_(scenario),
       site_monitor_(scenario),
       scripted_steps_(scenario),
       fault_points_(scenario.faults, chooser_),
@@ -258,6 +259,10 @@ void World::handle(const Event& event) {
       redis_load_.step(*this, chooser_, now_us_,
                        phase_ == Phase::kLoad || phase_ == Phase::kPermanentFaults, findings_);
       return schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
+    case EventKind::kBucketChange:
+      if (phase_ != Phase::kLoad) return;
+      bucket_changes_.step(*this, chooser_.stream(StreamKind::kBucketChange), now_us_);
+      return schedule_load(EventKind::kBucketChange, BucketChangeLoad::kStepUs);
     case EventKind::kExit:
       return poll_exit(event);
     case EventKind::kScriptedStep:
@@ -386,6 +391,8 @@ void World::on_operator_response(uint32_t node, ClusterChangeReply&& reply) {
     machines_[node].drain_deadline_us = now_us_ + kMaxDrainUs;
     return schedule_exit(node);
   }
+  if (reply.request == BucketChangeLoad::kRequestId)
+    return bucket_changes_.record_command_reply(reply);
   if (reply.request >= kFirstUserRequest) return on_user_change_response(node, reply);
   Event event;
   event.kind = EventKind::kOperator;
@@ -742,6 +749,7 @@ void World::record_site_loss() {
 void World::record_disk_loss() {
   oracles_->on_disks_lost(step(), 1);
   redis_load_.record_disk_loss(findings_);
+  bucket_changes_.record_disk_loss();
 }
 
 // The phases of a run, the conditions for advancing between them, and the periodic checks.
@@ -838,6 +846,8 @@ void World::enter_phase(Phase phase) {
     faults_->start(now_us_);
     scripted_steps_.start(*this);
     if (scenario_.redis.clients > 0) schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
+    if (bucket_changes_.is_enabled())
+      schedule_load(EventKind::kBucketChange, BucketChangeLoad::kStepUs);
     if (scenario_.open_loop.rate > 0) {
       open_loop_.start(chooser_.stream(StreamKind::kOpenLoop), now_us_);
       schedule_load(EventKind::kOpenLoop, OpenLoopLoad::kStepUs);
@@ -887,6 +897,10 @@ std::string World::why_membership_unsettled() const {
 
 std::string World::why_not_quiescent() const {
   if (is_single_node()) return "";
+  for (const SimNode* node : serving_nodes()) {
+    if (node->is_up() && node->shards()[0].configuration()->quorum_change_epoch() != 0)
+      return "a change of quorums is pending on " + machine_name(node->number());
+  }
   const std::string pending = sim_operator_->describe_pending_changes();
   const std::string reason = why_membership_unsettled();
   return pending.empty() || reason.empty() ? pending + reason : pending + ": " + reason;

@@ -128,6 +128,8 @@ class World : public ClientHost,
   void send_to_client(uint32_t node, uint32_t client, std::string bytes) override;
   void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) override;
   void on_redis_reply(uint32_t client, uint32_t tag, const ClientReply& reply) override {
+    if (client >= BucketChangeLoad::kFirstClient)
+      return bucket_changes_.record_reply(client, tag, reply, findings_);
     redis_load_.record_reply(*this, chooser_, client, tag, reply, findings_);
   }
   void on_broadcast(uint32_t node, const Broadcast& message) override {

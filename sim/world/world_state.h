@@ -26,6 +26,7 @@
 #include "sim/workload/client.h"
 #include "sim/workload/user_workload.h"
 #include "sim/workload/workload.h"
+#include "sim/world/bucket_change_load.h"
 #include "sim/world/fault_injector.h"
 #include "sim/world/open_loop_load.h"
 #include "sim/world/permanent_fault_injector.h"
@@ -97,6 +98,7 @@ struct WorldState {
   PermanentFaultInjector permanent_faults_;
   OpenLoopLoad open_loop_;
   RedisLoad redis_load_;
+  BucketChangeLoad bucket_changes_;
   SiteMonitor site_monitor_;
   ScriptedStepRunner scripted_steps_;
   FaultPointInjector fault_points_;

@@ -129,6 +129,14 @@ bool Configuration::has_database(uint8_t n) const {
   });
 }
 
+uint64_t Configuration::quorum_change_epoch() const {
+  uint64_t latest = 0;
+  for (const auto& [id, bucket] : buckets) {
+    if (bucket.change) latest = std::max(latest, bucket.change->epoch);
+  }
+  return latest;
+}
+
 const Bucket* Configuration::bucket(std::string_view name) const {
   const auto at = bucket_names.find(name);
   return at == bucket_names.end() ? nullptr : bucket(at->second);
@@ -364,8 +372,10 @@ absl::StatusOr<Configuration> flush_bucket(const Configuration& current,
   if (absl::Status valid = check_bucket_config(config); !bucket && !valid.ok()) return valid;
   Configuration next = successor(current);
   if (bucket) next.buckets.erase(bucket->id);
-  return with_bucket(current, std::move(next), has_settings ? config : bucket->config,
+  next = with_bucket(current, std::move(next), has_settings ? config : bucket->config,
                      /*keeps_data=*/false);
+  if (!has_settings) next.buckets.at(next.epoch).change = bucket->change;
+  return next;
 }
 
 uint64_t checksum(const Configuration& configuration) {
@@ -554,6 +564,8 @@ absl::Status check_configuration(const Configuration& configuration) {
         configuration.replication_since[database.config.replication_n - 1] == 0)
       return absl::DataLossError("invalid configuration: malformed unopened database");
   }
+  if (configuration.quorum_change_epoch() > configuration.epoch)
+    return absl::DataLossError("invalid configuration: a quorum change has a future epoch");
   if (!configuration.buckets.contains(kDefaultLww))
     return absl::DataLossError("invalid configuration: a default bucket is missing");
   for (const auto& [id, bucket] : configuration.buckets) {
@@ -588,6 +600,13 @@ static void to_pb(const Bucket& from, pb::BucketRecord* to) {
   config->set_replication_n(from.config.replication_n);
   config->set_write_quorum(from.config.write_quorum);
   config->set_read_quorum(from.config.read_quorum);
+  if (!from.change) return;
+  pb::QuorumChangeRecord* change = to->mutable_change();
+  change->set_epoch(from.change->epoch);
+  change->set_old_write_quorum(from.change->from.write);
+  change->set_old_read_quorum(from.change->from.read);
+  change->set_new_write_quorum(from.change->to.write);
+  change->set_new_read_quorum(from.change->to.read);
 }
 
 static void to_pb(const Partition& from, pb::PartitionRecord* to) {
@@ -668,6 +687,15 @@ absl::StatusOr<Bucket> bucket_from_pb(const pb::BucketRecord& from) {
   if (absl::Status valid = check_bucket_config(config); !valid.ok()) {
     return absl::DataLossError(absl::StrCat("invalid bucket in configuration: ", valid.message()));
   }
+  if (!from.has_change()) return bucket;
+  const pb::QuorumChangeRecord& record = from.change();
+  const QuorumChange& change = bucket.change.emplace(
+      QuorumChange{record.epoch(),
+                   {uint8_t(record.old_write_quorum()), uint8_t(record.old_read_quorum())},
+                   {uint8_t(record.new_write_quorum()), uint8_t(record.new_read_quorum())}});
+  if (std::max(change.from.write, change.to.write) != config.write_quorum ||
+      std::max(change.from.read, change.to.read) != config.read_quorum)
+    return absl::DataLossError("invalid configuration: malformed quorum change");
   return bucket;
 }
 

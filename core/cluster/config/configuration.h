@@ -30,9 +30,32 @@ class Configuration;
 class UserRecord;
 }  // namespace pb
 
+struct BucketQuorums {
+  uint8_t write = 1;
+  uint8_t read = 1;
+  bool operator==(const BucketQuorums&) const = default;
+  VORDB_FIELDS(BucketQuorums, write, read)
+};
+
+// A change that raises a quorum, between its two log entries (C39).
+struct QuorumChange {
+  uint64_t epoch = 0;  // of the first entry
+  BucketQuorums from;
+  BucketQuorums to;
+  bool operator==(const QuorumChange&) const = default;
+  VORDB_FIELDS(QuorumChange, epoch, from, to)
+};
+
 struct Bucket {
   BucketId id = 0;
-  BucketConfig config;
+  BucketConfig
+      config;  // during `change`, it has the higher of the old and new value of each quorum
+  std::optional<QuorumChange> change = {};
+
+  BucketQuorums quorums() const { return {config.write_quorum, config.read_quorum}; }
+  // The quorums whose guarantees hold, and those that will apply once `change` has completed.
+  BucketQuorums established_quorums() const { return change ? change->from : quorums(); }
+  BucketQuorums target_quorums() const { return change ? change->to : quorums(); }
   uint64_t ttl_ms() const { return config.ttl_seconds * 1000; }
   // Whether a key's expiration time is stored separately from its data and applies to the whole
   // key. Registers store their expiration time with the value instead.
@@ -41,7 +64,7 @@ struct Bucket {
   }
   bool is_redis() const { return config.type == BucketType::kRedis; }
   bool operator==(const Bucket&) const = default;
-  VORDB_FIELDS(Bucket, id, config)
+  VORDB_FIELDS(Bucket, id, config, change)
 };
 
 enum class MemberStatus : uint8_t { kJoining, kUp, kLeaving, kDown, kRemoved };
@@ -158,6 +181,8 @@ struct Configuration {
   // Whether a later configuration has created the bucket, so that its absence is no deletion. A
   // bucket's ID is the epoch of its creation.
   bool is_future_bucket(BucketId id) const { return id > epoch; }
+  // The epoch of the latest quorum change that is pending; 0 if there is none.
+  uint64_t quorum_change_epoch() const;
   const User* user(UserId id) const;
   const User* user(std::string_view name) const;
   const Member* member(NodeNumber node) const;

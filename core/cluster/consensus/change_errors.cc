@@ -7,6 +7,7 @@ namespace vordb::cluster {
 ClientError to_client_error(const absl::Status& status, ConfigOperation::Kind kind) {
   const bool is_bucket_operation = kind == ConfigOperation::Kind::kCreateBucket ||
                                    kind == ConfigOperation::Kind::kDeleteBucket ||
+                                   kind == ConfigOperation::Kind::kUpdateBucket ||
                                    kind == ConfigOperation::Kind::kFlushBucket;
   ErrorCode code = ErrorCode::kBadRequest;
   if (absl::IsAlreadyExists(status)) code = ErrorCode::kBucketExists;

@@ -8,6 +8,7 @@
 #include "core/base/assert.h"
 #include "core/base/host_port.h"
 #include "core/cluster/access/user_changes.h"
+#include "core/cluster/config/bucket_updates.h"
 #include "core/cluster/config/homes.h"
 #include "core/cluster/config/partition_moves.h"
 #include "core/cluster/config/quorum.h"
@@ -279,7 +280,7 @@ Result dissolve_site(const ConfigOperation& operation, const Configuration& curr
 
 Result progress(const ConfigOperation& operation, const Configuration& current) {
   Configuration next = successor(current);
-  bool changed = false;
+  bool changed = try_finish_quorum_changes(next, operation.barrier_epoch);
   for (const CompletedMove& completed : operation.completed_moves) {
     if (completed.move_epoch == 0 ||
         next.partition({1, completed.partition}, completed.site).move_epoch != completed.move_epoch)
@@ -350,6 +351,8 @@ Result dispatch_operation(const ConfigOperation& operation, const Configuration&
       return delete_bucket(current, operation.bucket.name);
     case Kind::kFlushBucket:
       return flush_bucket(current, operation.bucket);
+    case Kind::kUpdateBucket:
+      return update_bucket(current, operation.bucket_update, operation.accept_loss);
     case Kind::kAdmit:
       return admit(operation.joiner, current);
     case Kind::kConfirm:
@@ -567,12 +570,15 @@ Quorums quorums_of(const Configuration& configuration, PlacementId placement) {
   const size_t majority = smallest_majority(placement.n);
   Quorums quorums{majority, majority, majority};
   for (const auto& [id, bucket] : configuration.buckets) {
-    const size_t w = bucket.config.write_quorum;
-    const size_t r = bucket.config.read_quorum;
-    if (bucket.config.replication_n != placement.n || !quorums_overlap(w, r, placement.n)) continue;
-    quorums.lowest = std::min({quorums.lowest, w, r});
-    quorums.lowest_read = std::min(quorums.lowest_read, r);
-    quorums.highest_write = std::max(quorums.highest_write, w);
+    if (bucket.config.replication_n != placement.n) continue;
+    for (const BucketQuorums each :
+         {bucket.established_quorums(), bucket.quorums(), bucket.target_quorums()}) {
+      const size_t w = each.write, r = each.read;
+      if (!quorums_overlap(w, r, placement.n)) continue;
+      quorums.lowest = std::min({quorums.lowest, w, r});
+      quorums.lowest_read = std::min(quorums.lowest_read, r);
+      quorums.highest_write = std::max(quorums.highest_write, w);
+    }
   }
   return quorums;
 }

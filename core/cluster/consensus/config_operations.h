@@ -81,7 +81,7 @@ struct ConfigOperation {
     kMarkUp,           // marks `node` as up again
     kRemove,           // removes `node` without a handoff; see `accept_loss`
     kReplace,          // like kRemove, but requires a member that can take the place of `node`
-    kProgress,         // applies `completed_moves` and `completed_handoffs`
+    kProgress,         // applies `completed_moves`, `completed_handoffs` and `barrier_epoch`
     kSetLocation,      // sets the `address` and `zone` of `node`
     kSetFeatures,      // records the `features` that the binary of `node` supports
     kEnableFeatures,   // enables `features`, which all remaining members must support
@@ -92,6 +92,7 @@ struct ConfigOperation {
     kClaimHomes,       // applies the `home_moves` to `node`
     kLeaveSite,        // like kLeave, for all members of `site`
     kRemoveSite,       // like kRemove, for all members of `site`
+    kUpdateBucket,     // applies `bucket_update`; see `accept_loss`
   };
   Kind kind = Kind::kProgress;
   uint64_t id = 0;  // a random ID that stays the same when the operation is retried
@@ -109,8 +110,11 @@ struct ConfigOperation {
   std::vector<CompletedHandoff> completed_handoffs;
   std::vector<HomeMove> home_moves;
   UserChange user;
+  BucketUpdate bucket_update;
+  uint64_t barrier_epoch = 0;  // see try_finish_quorum_changes(); 0: some owner has not passed
   VORDB_FIELDS(ConfigOperation, kind, id, bucket, joiner, node, nonce, accept_loss, is_exclusive,
-               address, zone, site, features, completed_moves, completed_handoffs, home_moves, user)
+               address, zone, site, features, completed_moves, completed_handoffs, home_moves, user,
+               bucket_update, barrier_epoch)
 };
 
 // Returns the next configuration, or:

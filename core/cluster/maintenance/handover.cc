@@ -57,13 +57,20 @@ bool any_available_member(const Context& ctx, Predicate&& predicate) {
 }  // namespace
 
 void Handover::begin_stop(const Requester& requester, Context& ctx) {
-  if (ctx.node.is_stopping() || !ctx.node.is_member() || !ctx.config().has_database() ||
-      site_peers(ctx).empty() || ctx.join.is_joining() ||
-      ctx.node.restricted(ctx.service()) != ServiceLevel::kNormal)
+  if (stop_) finish_stop("a later request has taken over the handover", ctx);
+  if (!ctx.node.is_member() || !ctx.config().has_database() || site_peers(ctx).empty() ||
+      ctx.join.is_joining() || ctx.node.restricted(ctx.service()) != ServiceLevel::kNormal)
     return respond(requester, std::nullopt, ctx);
   stop_ = Stop{requester, ctx.now_us() + kHandoverTimeoutUs};
-  ctx.node.set_stopping();
+  ctx.node.set_stopping(true);
   ctx.notify_shards(NodeStopping{});
+}
+
+void Handover::cancel_stop(const Requester& requester, Context& ctx) {
+  if (stop_) finish_stop("the handover was cancelled", ctx);
+  ctx.node.set_stopping(false);
+  ctx.notify_shards(NodeStopping{.is_stopping = false});
+  respond(requester, std::nullopt, ctx);
 }
 
 void Handover::advance(std::span<const ShardReport> reports, Context& ctx) {

@@ -20,6 +20,8 @@ class Handover {
   // Handles ClusterChange::Kind::kStop. The response reports an error if the process must exit
   // while other nodes still depend on it.
   void begin_stop(const Requester& requester, Context& ctx);
+  // Handles ClusterChange::Kind::kResume. The homes return afterwards, as after a restart.
+  void cancel_stop(const Requester& requester, Context& ctx);
   // Takes the next step of a stop, or else clears the mark of an earlier stop and claims homes.
   // `reports` holds the latest report of each shard.
   void advance(std::span<const ShardReport> reports, Context& ctx);

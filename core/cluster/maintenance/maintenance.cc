@@ -189,7 +189,9 @@ void Maintenance::propose_progress(Context& ctx) {
   if (too_soon || ctx.config_log.queue().has_internal_change(ConfigOperation::Kind::kProgress, 0))
     return;
   ConfigOperation operation = moves_.propose(ctx.config(), suspected_nodes(ctx), now);
-  if (operation.completed_moves.empty() && operation.completed_handoffs.empty()) return;
+  if (operation.completed_moves.empty() && operation.completed_handoffs.empty() &&
+      operation.barrier_epoch == 0)
+    return;
   submit_unless_joining(std::move(operation), ctx);
 }
 

@@ -33,6 +33,9 @@ class Maintenance {
     handover_.begin_stop(requester, ctx);
   }
 
+  void cancel_stop(const Requester& requester, Context& ctx) {
+    handover_.cancel_stop(requester, ctx);
+  }
   // Explains to the operator, once, why a removed node serves nothing.
   void log_removal(Context& ctx);
   // Takes the next step of a rebuild (see RebuildController): the member records the corruption,

@@ -42,6 +42,7 @@ void MoveTracker::receive(NodeNumber from, const pb::MoveReport& report, uint32_
   VORDB_ASSERT(from != self_, "received a move report from this node itself");
   MemberReport progress;
   progress.epoch = report.epoch();
+  progress.has_passed_barrier = report.passed_barrier();
   for (const pb::MoveReport::CaughtUp& c : report.caught_up()) {
     if (c.replication_n() > kMaxReplication || c.partition() >= ring_size) continue;
     progress.caught_up_vnodes.push_back(
@@ -57,8 +58,10 @@ void MoveTracker::receive(NodeNumber from, const pb::MoveReport& report, uint32_
 MoveTracker::MemberReport MoveTracker::own_progress() const {
   MemberReport progress;
   progress.epoch = UINT64_MAX;
+  progress.has_passed_barrier = true;
   for (const ShardReport& report : shard_reports_) {
     progress.epoch = std::min(progress.epoch, report.epoch);
+    progress.has_passed_barrier &= report.has_passed_barrier;
     progress.caught_up_vnodes.insert(progress.caught_up_vnodes.end(),
                                      report.caught_up_vnodes.begin(),
                                      report.caught_up_vnodes.end());
@@ -76,7 +79,7 @@ bool MoveTracker::is_report_due(const Inputs& inputs) const {
 
 std::optional<pb::MoveReport> MoveTracker::make_report(uint64_t now_us) {
   MemberReport progress = own_progress();
-  if (progress.caught_up_vnodes.empty() && progress.drained_partitions.empty()) {
+  if (progress.is_empty()) {
     last_progress_us_ = now_us;
     member_reports_.erase(self_);
     return std::nullopt;
@@ -84,6 +87,7 @@ std::optional<pb::MoveReport> MoveTracker::make_report(uint64_t now_us) {
   last_report_us_ = now_us;
   pb::MoveReport report;
   report.set_epoch(progress.epoch);
+  report.set_passed_barrier(progress.has_passed_barrier);
   for (const ShardReport::CaughtUpVnode& c : progress.caught_up_vnodes) {
     pb::MoveReport::CaughtUp* out = report.add_caught_up();
     out->set_partition(c.placement.partition);
@@ -145,12 +149,26 @@ bool MoveTracker::is_proposal_due(const Inputs& inputs) const {
   return inputs.now_us >= last_proposal_us_ + inputs.knobs.move_propose_us;
 }
 
+uint64_t MoveTracker::barrier_epoch(const Configuration& current) const {
+  const uint64_t change_epoch = current.quorum_change_epoch();
+  if (change_epoch == 0) return 0;
+  uint64_t epoch = current.epoch;
+  for (const Member& member : current.members) {
+    if (!current.is_member(member.node) || !has_role_in_ring(current, member.node)) continue;
+    const auto report = member_reports_.find(member.node);
+    if (report == member_reports_.end() || !report->second.has_passed_barrier) return 0;
+    epoch = std::min(epoch, report->second.epoch);
+  }
+  return epoch >= change_epoch ? epoch : 0;
+}
+
 ConfigOperation MoveTracker::propose(const Configuration& current,
                                      const std::vector<NodeNumber>& unresponsive_nodes,
                                      const Inputs& inputs) {
   last_proposal_us_ = inputs.now_us;
   ConfigOperation operation;
   operation.kind = ConfigOperation::Kind::kProgress;
+  operation.barrier_epoch = barrier_epoch(current);
   for (uint32_t p = 0; p < current.ring_size; ++p) {
     for (SiteId site = 0; site < SiteId(current.sites.size()); ++site) {
       const uint64_t move = current.partitions[p].sites[site].move_epoch;
@@ -185,8 +203,7 @@ void MoveTracker::check() const {
   VORDB_ASSERT(last_report_us_ == 0 || last_progress_us_ != 0,
                "a report was sent before any progress was recorded");
   const auto own = member_reports_.find(self_);
-  VORDB_ASSERT(own == member_reports_.end() || !own->second.caught_up_vnodes.empty() ||
-                   !own->second.drained_partitions.empty(),
+  VORDB_ASSERT(own == member_reports_.end() || !own->second.is_empty(),
                "an empty report was recorded");
 }
 

@@ -49,7 +49,7 @@ class MoveTracker {
   uint64_t last_progress_us() const { return last_progress_us_; }
 
   bool is_proposal_due(const Inputs& inputs) const;
-  // Returns a kProgress operation with all cutovers and handoffs that are ready in `current`.
+  // Returns a kProgress operation with the cutovers, handoffs and quorum changes that are ready.
   // Cutovers do not wait for `unresponsive_nodes`.
   ConfigOperation propose(const Configuration& current,
                           const std::vector<NodeNumber>& unresponsive_nodes, const Inputs& inputs);
@@ -67,8 +67,12 @@ class MoveTracker {
     uint64_t epoch = 0;                                        // lowest epoch among its shards
     std::vector<ShardReport::CaughtUpVnode> caught_up_vnodes;  // sorted by placement
     std::vector<uint16_t> drained_partitions;                  // handed off and deleted
+    bool has_passed_barrier = false;                           // see ShardReport
+    bool is_empty() const {
+      return caught_up_vnodes.empty() && drained_partitions.empty() && !has_passed_barrier;
+    }
     bool operator==(const MemberReport&) const = default;
-    VORDB_FIELDS(MemberReport, epoch, caught_up_vnodes, drained_partitions)
+    VORDB_FIELDS(MemberReport, epoch, caught_up_vnodes, drained_partitions, has_passed_barrier)
   };
   // A move in which enough future owners are caught up for the cutover.
   struct ReadyMove {
@@ -78,6 +82,9 @@ class MoveTracker {
   };
 
   MemberReport own_progress() const;
+  // The lowest epoch in which an owner has passed the barrier of the pending quorum changes, or 0
+  // unless all have.
+  uint64_t barrier_epoch(const Configuration& current) const;
   bool is_caught_up(NodeNumber node, PlacementId placement, uint64_t move) const;
   std::vector<NodeNumber> lagging_owners(const Configuration& current, uint16_t partition,
                                          SiteId site) const;

@@ -57,7 +57,7 @@ class LocalNode {
 
   // Whether the process is about to exit (H5).
   bool is_stopping() const { return is_stopping_; }
-  void set_stopping() { is_stopping_ = true; }
+  void set_stopping(bool is_stopping) { is_stopping_ = is_stopping; }
   // The lowest epoch that any shard uses.
   uint64_t epoch_in_use() const { return epoch_in_use_; }
   void set_epoch_in_use(uint64_t epoch) { epoch_in_use_ = epoch; }

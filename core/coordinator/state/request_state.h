@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/api/client_api.h"
@@ -157,16 +158,17 @@ struct ListingState {
   std::vector<std::string> keys;  // the keys collected for the reply
   uint64_t key_bytes = 0;         // their total size
   uint64_t skipped_keys = 0;      // the deleted and expired keys that the owners have scanned
-  // Whether each partition is listed on all reachable owners instead of one. The three fields that
+  // Whether each partition is listed on all reachable owners instead of one. The four fields that
   // follow apply only in this case.
   bool wants_all_replicas = false;
-  uint8_t min_responses = 1;  // the number of owners that must respond for each partition
+  bool replicas_agree = true;  // see ClientReply
+  uint8_t min_responses = 1;   // the number of owners that must respond for each partition
   std::vector<NodeNumber> missing_nodes;  // unreachable owners, which are not waited for again
   uint32_t max_parts = 1;   // the number of partitions that may be queried concurrently
   bool needs_home = false;  // whether each partition is listed on its home (H1)
   VORDB_FIELDS(ListingState, bucket, replication_n, limit, parts, next_partition, keys, key_bytes,
-               skipped_keys, wants_all_replicas, min_responses, missing_nodes, max_parts,
-               needs_home)
+               skipped_keys, wants_all_replicas, replicas_agree, min_responses, missing_nodes,
+               max_parts, needs_home)
 };
 
 // The state of the query for one partition of a key listing.
@@ -184,9 +186,24 @@ struct ListingPart {
   // The remaining fields are used only with ListingState::wants_all_replicas.
   std::vector<NodeNumber> responders;
   std::vector<NodeNumber> failed_nodes;
-  uint8_t attempts = 0;  // the number of times that the query was sent
+  uint8_t attempts = 0;     // the number of times that the query was sent
+  uint64_t clock_hash = 0;  // that of the latest response
   VORDB_FIELDS(ListingPart, listing, after, limit, tried_owners, home, retry_us, is_done, keys,
-               stopped_after, skipped_keys, responders, failed_nodes, attempts)
+               stopped_after, skipped_keys, responders, failed_nodes, attempts, clock_hash)
+};
+
+// Divides the time of a request between the replicas whose responses it has waited for.
+struct RequestTimer {
+  uint64_t last_event_us = 0;
+  RequestTiming timing;
+  // Attributes the time since the last event to the local replica or to the other ones.
+  void record_event(bool is_local, const Turn& turn) {
+    const uint64_t now_us = turn.env.clock.monotonic_us();
+    (is_local ? timing.local_us : timing.remote_us) +=
+        now_us - std::exchange(last_event_us, now_us);
+  }
+  void add_to(Fingerprint&) const {}  // excludes it from state hashes
+  VORDB_FIELDS(RequestTimer, last_event_us, timing)
 };
 
 // The state of any operation in flight. At most one of `quorum`, `listing` and `part` is set.
@@ -207,10 +224,21 @@ struct RequestState {
   uint64_t deadline_us = 0;
   uint64_t now_ms = 0;             // reads: the time at which expiry is evaluated
   uint64_t partition_version = 0;  // the version of the owner sets that the request was sent with
+  BucketId quorum_bucket = 0;      // the bucket whose quorum applies; 0: the request has its own
+  RequestTimer timer;
   Box<QuorumState> quorum;
   Box<ListingState> listing;
   Box<ListingPart> part;
 
+  // Adopts the quorums of the bucket if they have been raised since the request began (C39). A
+  // read that began without overlapping quorums has no guarantee, and stays as it is.
+  void raise_quorums(const Configuration& configuration) {
+    const Bucket* bucket = configuration.bucket(quorum_bucket);
+    if (!bucket || !(mutates(operation) || quorum->is_strict)) return;
+    quorum->w = std::max(quorum->w, bucket->config.write_quorum);
+    quorum->responses_needed = std::max({quorum->responses_needed, bucket->config.read_quorum,
+                                         quorum->is_strict ? quorum->w : uint8_t{1}});
+  }
   bool has_single_entry() const {
     return types::data_type(type).layout() == types::Layout::kSingleEntry;
   }
@@ -232,7 +260,7 @@ struct RequestState {
   }
   VORDB_FIELDS(RequestState, client, locks, operation, type, placement, is_uncontended, is_exempt,
                awaits_bytes, reserved_bytes, transfer_bytes, transfer_start_us, deadline_us, now_ms,
-               partition_version, quorum, listing, part)
+               partition_version, quorum_bucket, timer, quorum, listing, part)
 };
 
 }  // namespace vordb::coordinator

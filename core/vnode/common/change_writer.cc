@@ -53,6 +53,7 @@ void ChangeWriter::store(const KeyTask& task, const types::DataType& type,
   static const SharedEntry kAbsent = std::make_shared<const Entry>();
   for (const types::EntryChange& change : edit.changes) {
     const SharedEntry& entry = change.after ? change.after : kAbsent;
+    vnode.record_update(task, change.subkey);
     // An attached entry is unchanged, and is only replicated with the others. A local entry is
     // derived by each owner, and is never replicated.
     if (!change.is_attached()) {

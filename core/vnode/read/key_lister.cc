@@ -3,6 +3,7 @@
 #include <string_view>
 #include <utility>
 
+#include "core/base/fingerprint.h"
 #include "core/crdt/set.h"
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
@@ -123,6 +124,7 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
   });
   reply.skipped_keys = task.scanned_keys - uint32_t(task.keys.size());
   reply.keys = std::move(task.keys);
+  reply.clock_hash = digest_of_fields(vnode.durable.clock_without_voids()).first;
   if (!task.needs_durable_hlc) return reply_to(task.list, std::move(reply));
   open_group().delayed_replies.push_back(
       {to_coordinator(vnode.self.node, task.list, std::move(reply))});

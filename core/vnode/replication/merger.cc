@@ -153,6 +153,7 @@ types::DataType::Replacements Merger::merge_entries(const KeyTask& task,
     crdt::EntryKind kind;
     crdt::parse_kind(remote.subkey, &kind);
     const Entry& before = types::entry_or_empty(task.load.state, remote.subkey);
+    vnode.record_update(task, remote.subkey);
     vnode.time.observe(remote.entry->highest_hlc(), turn.env.clock.now());
     Entry after = crdt::merge(kind, {before, implicit_context.for_entry(task, remote.subkey)},
                               {*remote.entry, merge.base});

@@ -1,8 +1,7 @@
-// Tests that the scrub detects mismatches between owners and reports no false positives. A scrub
-// compares hashes of entries with each other owner, in ranges of scrub_records (1000) entries, and
-// only if their clocks (sets of merged mutations) are equal. A difference is reported only after
-// further rounds of replication, which quiesce() runs, have confirmed those clocks.
+// Tests that a scrub finds and repairs altered and missing records, completes while writes
+// continue, and reports no difference that a write in flight explains (D21, D22).
 #include <doctest/doctest.h>
+#include <random>
 
 #include "core/crdt/register.h"
 #include "core/env/knobs.h"
@@ -14,155 +13,210 @@
 
 namespace vnode_scrub_test {
 
-using vordb::kDefaultCounter;
 using vordb::kDefaultLww;
 using vordb::kDefaultSet;
-using vordb::crdt::Entry;
+using vordb::ScrubFinding;
 using vordb::sim::corrupt_register;
 using vordb::sim::VnodeHarness;
 
 namespace {
 
-const vordb::vnode::ScrubStats& stats_of(VnodeHarness& harness, uint32_t node) {
-  return harness.scrub_stats(node);
+void settle(VnodeHarness& harness, uint32_t nodes = 3) {
+  for (uint32_t node = 1; node <= nodes; ++node) harness.run_until_idle(node);
+  harness.quiesce(8);
 }
 
 // Stores 53 entries on three owners: 50 registers, two set elements and one counter.
 void fill(VnodeHarness& harness) {
   harness.quiesce();
-  for (int i = 0; i < 50; ++i) harness.put(1, "k" + std::to_string(i), "v");
+  for (int i = 0; i < 50; ++i) harness.put(1, "k" + std::to_string(i), i == 7 ? "seven" : "v");
   harness.add(2, "s", {"a", "b", "c"});
   harness.remove(2, "s", {"b"});
   harness.increment(3, "c", 7);
-  for (uint32_t node = 1; node <= 3; ++node) harness.run_until_idle(node);
-  harness.quiesce(8);
+  settle(harness);
   REQUIRE(harness.divergence() == "");
 }
 
-bool is_scrub_request(const VnodeHarness::Packet& packet) {
-  return parse_packet(packet).has_scrub_request();
+// Removes the record of a register or set element from the disk, as a lost write would.
+void lose(VnodeHarness& harness, uint32_t node, const std::string& key,
+          const std::string& element = "") {
+  const std::string name =
+      element.empty()
+          ? vordb::vnode::entry_name(kDefaultLww, key, "")
+          : vordb::vnode::entry_name(kDefaultSet, key, vordb::crdt::element_subkey(element));
+  const std::string record =
+      vordb::vnode::record_key(harness.vnode(node).id(), vordb::vnode::Table::kEntries, name);
+  REQUIRE(std::erase_if(harness.disk(node).records(),
+                        [&](const auto& row) { return row.first.second == record; }) == 1);
+}
+
+void scrub(VnodeHarness& harness, uint32_t node, uint32_t trusted_node = 0) {
+  harness.scrub(node, trusted_node);
+  harness.quiesce(40);
+  REQUIRE_FALSE(harness.vnode(node).is_scrubbing());
+}
+
+bool is_verified(VnodeHarness& harness, uint32_t node) {
+  return harness.vnode(node).state().durable.status.verified_ms != 0;
+}
+
+const std::vector<ScrubFinding>& findings(VnodeHarness& harness, uint32_t node) {
+  return harness.vnode(node).features().scrub.findings();
 }
 
 }  // namespace
 
-TEST_CASE("scrub: owners with equal data compare every entry and find no mismatch") {
+TEST_CASE("scrub: equal replicas are verified, and all owners record that") {
   VnodeHarness harness(3);
   fill(harness);
-  harness.scrub(1);
-  harness.deliver_all();
-  CHECK(stats_of(harness, 1).matched_ranges == 2);  // one per peer
-  CHECK(stats_of(harness, 1).matched_entries == 2 * 53);
-  CHECK(stats_of(harness, 1).differences == 0);
-  CHECK(stats_of(harness, 1).skipped_peers == 0);
-  CHECK_FALSE(harness.vnode(1).is_scrubbing());
+  CHECK_FALSE(is_verified(harness, 2));
+  scrub(harness, 1);
+  CHECK(harness.scrub_stats(1).matched_entries == 53);
+  CHECK(harness.scrub_stats(1).differences == 0);
+  for (const uint32_t node : {1u, 2u, 3u}) CHECK(is_verified(harness, node));
 }
 
-TEST_CASE("scrub: an entry that differs under equal clocks is detected") {
+TEST_CASE("scrub: altered and missing records are repaired from the majority") {
+  for (const uint32_t initiator : {1u, 2u}) {
+    VnodeHarness harness(3);
+    fill(harness);
+    corrupt_register(harness.disk(2), "seven", "wrong");
+    lose(harness, 2, "k3");
+    lose(harness, 3, "s", "c");
+    REQUIRE(harness.divergence() != "");
+    scrub(harness, initiator);
+    harness.quiesce(40);
+    CHECK(harness.divergence() == "");
+    CHECK(harness.entry_count(1) == 53);
+    CHECK(harness.scrub_stats(1).repairs == 0);
+    CHECK(harness.scrub_stats(2).repairs == 2);
+    CHECK(harness.scrub_stats(3).repairs == 1);
+    REQUIRE(findings(harness, 3).size() == 1);
+    CHECK(findings(harness, 3)[0].key == "s");
+    CHECK(findings(harness, 3)[0].state == ScrubFinding::State::kRepaired);
+    CHECK(is_verified(harness, initiator));
+  }
+}
+
+TEST_CASE("scrub: the only copy of a write is kept until an operator chooses a replica") {
   VnodeHarness harness(3);
   fill(harness);
+  lose(harness, 2, "k3");
+  lose(harness, 3, "k3");
+  scrub(harness, 1);
+  CHECK(harness.entry_count(1) == 53);
+  CHECK_FALSE(is_verified(harness, 1));
+  REQUIRE(findings(harness, 1).size() == 1);
+  CHECK(findings(harness, 1)[0].key == "k3");
+  CHECK(findings(harness, 1)[0].state == ScrubFinding::State::kUnresolved);
+  uint32_t trusted = 0;
+  SUBCASE("the owner that has it") { trusted = 1; }
+  SUBCASE("an owner that lacks it") { trusted = 2; }
+  scrub(harness, 1, trusted);
+  harness.quiesce(40);
+  CHECK(harness.divergence() == "");
+  CHECK(harness.entry_count(3) == (trusted == 1 ? 53 : 52));
+  CHECK(harness.vnode(1).features().scrub.unresolved_keys() == 0);
+}
+
+TEST_CASE("scrub: two owners have no majority") {
+  VnodeHarness harness(2);
+  harness.quiesce();
+  harness.put(1, "k", "v");
+  settle(harness, 2);
   corrupt_register(harness.disk(2), "v", "w");
-  harness.scrub(1);
-  harness.quiesce(4);
-  CHECK(stats_of(harness, 1).differences == 1);
-  CHECK(stats_of(harness, 1).matched_ranges == 1);
-  // A scrub does not modify the responding owner.
-  CHECK(harness.entry_count(2) == harness.entry_count(1));
-  harness.scrub(3);
-  harness.quiesce(4);
-  CHECK(stats_of(harness, 3).differences == 1);
+  scrub(harness, 1);
+  CHECK(harness.vnode(1).features().scrub.unresolved_keys() == 1);
+  CHECK(harness.divergence() != "");
 }
 
-TEST_CASE("scrub: an entry that one owner lacks is detected, even at the end of the table") {
-  VnodeHarness harness(2);
-  harness.quiesce();
-  harness.put(1, "k", "v");
-  harness.run_until_idle(1);
-  harness.quiesce(8);
-  auto& records = harness.disk(1).records();
-  for (auto it = records.begin(); it != records.end(); ++it) {
-    Entry entry;
-    if (!vordb::decode_entry(it->first.second, it->second, &entry).ok() || entry.live.empty())
-      continue;
-    records.erase(it);
-    break;
-  }
-  harness.scrub(1);
-  harness.quiesce(5);
-  CHECK(stats_of(harness, 1).differences == 1);
-}
-
-TEST_CASE("scrub: many ranges are compared in sequence") {
-  VnodeHarness harness(2);
-  harness.quiesce();
-  for (int i = 0; i < 3500; ++i) {
-    harness.put(1, "k" + std::to_string(i), "v");
-    if (i % 500 == 0) harness.run_until_idle(1);
-  }
-  harness.run_until_idle(1);
-  harness.quiesce(8);
-  harness.scrub(2);
-  harness.deliver_all();
-  CHECK(stats_of(harness, 2).matched_ranges == 4);
-  CHECK(stats_of(harness, 2).matched_entries == 3500);
-}
-
-TEST_CASE("scrub: the responder stops reading once a mismatch is certain") {
+TEST_CASE("scrub: an owner that has lost many ranges gets them all back") {
   vordb::Knobs knobs;
-  VnodeHarness harness(2, VnodeHarness::kCacheBytes, knobs);
-  harness.quiesce();
-  for (int i = 0; i < 100; ++i) harness.put(1, "k" + std::to_string(i), "v");
-  harness.run_until_idle(1);
-  harness.quiesce(8);
-  const auto entries_compared = [&] {
-    knobs.scrub_records = 1000;
-    harness.scrub(1);
-    REQUIRE(harness.packets.size() == 1);
-    knobs.scrub_records = 10;  // applies to the responder
-    harness.deliver(0);
-    harness.run_until_idle(2);
-    REQUIRE(harness.packets.size() == 1);
-    const uint64_t entries = parse_packet(harness.packets[0]).scrub_response().entries();
-    harness.deliver_all();
-    return entries;
-  };
-  CHECK(entries_compared() == 100);
-  CHECK(stats_of(harness, 1).matched_ranges == 1);
-  std::erase_if(harness.disk(1).records(), [](const auto& record) {
-    Entry entry;
-    return vordb::decode_entry(record.first.second, record.second, &entry).ok() &&
-           !entry.live.empty();
-  });
-  // The initiator now has no entries. The responder stops once it has over four pages more than
-  // that, which is after its fifth page of 10.
-  CHECK(entries_compared() == 50);
+  knobs.scrub_records = 10;
+  VnodeHarness harness(3, VnodeHarness::kCacheBytes, knobs);
+  fill(harness);
+  for (int i = 0; i < 50; ++i) lose(harness, 1, "k" + std::to_string(i));
+  harness.scrub(1);
+  harness.quiesce(100);
+  CHECK(harness.scrub_stats(1).repairs == 50);
+  CHECK(harness.divergence() == "");
 }
 
-TEST_CASE("scrub: there is no verdict while the clocks differ") {
-  VnodeHarness harness(2);
-  harness.quiesce();
-  harness.put(1, "k", "v");
-  harness.run_until_idle(1);
-  harness.drop_packets();
+// Every round reads the range while some owners lack the latest writes.
+TEST_CASE("scrub: it completes under continuous writes, and finds only the real difference") {
+  for (uint32_t seed = 0; seed < 40; ++seed) {
+    CAPTURE(seed);
+    std::minstd_rand random(seed + 1);
+    VnodeHarness harness(3);
+    fill(harness);
+    lose(harness, 1, "k3");
+    harness.scrub(1);
+    for (int step = 0; step < 400 && harness.vnode(1).is_scrubbing(); ++step) {
+      const auto node = uint32_t(1 + random() % 3);
+      harness.put(node, "hot" + std::to_string(random() % 3), std::to_string(step));
+      if (random() % 2 == 0) {
+        harness.add(node, "s", {"toggled"});
+      } else {
+        harness.remove(node, "s", {"toggled"});
+      }
+      harness.run_until_idle(node);
+      // Only anti-entropy delivers these writes.
+      std::erase_if(harness.packets,
+                    [](const auto& packet) { return parse_packet(packet).has_delta(); });
+      harness.advance_time(500);
+      harness.tick(uint32_t(1 + step % 3));
+      harness.deliver_all();
+    }
+    CHECK(harness.scrub_stats(1).matched_ranges == 1);
+    CHECK(harness.scrub_stats(1).differences == 1);
+    CHECK(harness.scrub_stats(1).repairs == 1);
+    settle(harness);
+    CHECK(harness.divergence() == "");
+  }
+}
+
+// The removal changes nothing on the owner that has lost the element.
+TEST_CASE("scrub: a repair does not undo a removal that overtakes it") {
+  VnodeHarness harness(3);
+  fill(harness);
+  lose(harness, 1, "s", "c");
+  harness.restart(1);  // empties its cache
+  settle(harness);
   harness.scrub(1);
+  std::vector<VnodeHarness::Packet> copies;  // the responses of the confirming round
+  for (int step = 0; step < 100 && copies.size() < 2; ++step) {
+    while (!harness.packets.empty()) {
+      if (parse_packet(harness.packets[0]).scrub_response().wanted().empty()) {
+        harness.deliver(0);
+        for (const uint32_t node : {1u, 2u, 3u}) harness.run_until_idle(node);
+      } else {
+        copies.push_back(harness.packets[0]);
+        harness.packets.erase(harness.packets.begin());
+      }
+    }
+    if (copies.size() == 2) break;
+    harness.advance_time(500);
+    for (const uint32_t node : {1u, 2u, 3u}) harness.tick(node);
+  }
+  REQUIRE(copies.size() == 2);
+  harness.remove(2, "s", {"c"});
+  harness.run_until_idle(2);
   harness.deliver_all();
-  CHECK(stats_of(harness, 1).matched_ranges == 0);
-  CHECK(stats_of(harness, 1).differences == 0);
-  CHECK(harness.vnode(1).is_scrubbing());
-  harness.quiesce(8);
-  CHECK(stats_of(harness, 1).matched_ranges == 1);
-  CHECK(stats_of(harness, 1).differences == 0);
+  harness.packets.assign(copies.begin(), copies.end());
+  harness.quiesce(40);
+  CHECK(harness.scrub_stats(1).repairs == 0);
+  CHECK(harness.divergence() == "");
 }
 
 // Each owner deletes expired data on its own schedule.
-TEST_CASE("scrub: garbage that only one owner has collected is not a mismatch") {
+TEST_CASE("scrub: garbage that only one owner has collected is not a difference") {
   VnodeHarness harness(2);
   harness.quiesce();
   harness.put(1, "k", "v", VnodeHarness::kTtlRegister);
   harness.put(1, "gone", "v");
   harness.run_until_idle(1);
   harness.erase(1, "gone", kDefaultLww);
-  harness.run_until_idle(1);
-  harness.quiesce(8);
+  settle(harness, 2);
   harness.advance_time(2 * VnodeHarness::kTtlMs);
   harness.quiesce(8);
   const size_t before = harness.entry_count(1);
@@ -173,40 +227,12 @@ TEST_CASE("scrub: garbage that only one owner has collected is not a mismatch") 
   REQUIRE(harness.entry_count(1) < before);
   REQUIRE(harness.entry_count(2) == before);
   harness.scrub(1);
-  harness.scrub(2);
   harness.deliver_all();
-  for (const uint32_t node : {1u, 2u}) {
-    CHECK(stats_of(harness, node).matched_ranges == 1);
-    CHECK(stats_of(harness, node).differences == 0);
-  }
-}
-
-TEST_CASE("scrub: a range that was read while a bucket was dropped is not evaluated") {
-  VnodeHarness harness(2);
-  const vordb::BucketId bucket = harness.create_bucket(vordb::BucketType::kLww, /*ttl_seconds=*/0);
-  for (const uint32_t node : {1u, 2u}) harness.apply_configuration(node);
-  harness.quiesce();
-  harness.put(1, "k", "v", bucket);
-  harness.run_until_idle(1);
-  harness.quiesce(8);
-  harness.scrub(1);
-  REQUIRE(harness.packets.size() == 1);
-  harness.disk(2).async_reads = true;
-  harness.deliver(0);
-  harness.drop_bucket(bucket);
-  harness.apply_configuration(2);
-  harness.disk(2).async_reads = false;
-  harness.complete_reads(2);
-  harness.deliver_all();
-  CHECK(stats_of(harness, 1).differences == 0);
-  CHECK(harness.vnode(1).is_scrubbing());
-  harness.apply_configuration(1);
-  harness.quiesce(8);
-  CHECK(stats_of(harness, 1).matched_ranges == 1);
+  CHECK(harness.scrub_stats(1).matched_ranges == 1);
 }
 
 // A read repair gives node 2 a removal that is in neither node's clock yet.
-TEST_CASE("scrub: a change that one owner received early is not a mismatch") {
+TEST_CASE("scrub: a change that one owner received early is not a difference") {
   VnodeHarness harness(3);
   fill(harness);
   harness.remove(3, "s", {"a"});
@@ -216,28 +242,23 @@ TEST_CASE("scrub: a change that one owner received early is not a mismatch") {
   harness.run_until_idle(2);
   harness.drop_packets();
   REQUIRE(harness.divergence() != "");
-  harness.scrub(1);
-  std::erase_if(harness.packets, [](const auto& p) { return p.to == 3; });
-  harness.deliver_all();
-  CHECK(harness.vnode(1).is_scrubbing());
-  harness.quiesce(8);
-  CHECK(stats_of(harness, 1).differences == 0);
-  CHECK(stats_of(harness, 1).matched_ranges == 2);
+  scrub(harness, 1);
+  CHECK(harness.scrub_stats(1).differences == 0);
+  CHECK(is_verified(harness, 1));
 }
 
-TEST_CASE("scrub: an unresponsive owner is abandoned and the next one is tried") {
+TEST_CASE("scrub: it is abandoned without a verdict if an owner does not respond") {
   VnodeHarness harness(3);
   fill(harness);
   harness.scrub(1);
   for (int i = 0; i < 100 && harness.vnode(1).is_scrubbing(); ++i) {
-    std::erase_if(harness.packets, [](const auto& p) { return is_scrub_request(p) && p.to == 3; });
+    std::erase_if(harness.packets, [](const auto& packet) { return packet.to == 3; });
     harness.deliver_all();
     harness.advance_time(4000);  // longer than scrub_timeout_us
     harness.tick(1);
   }
-  CHECK(stats_of(harness, 1).skipped_peers == 1);
-  CHECK(stats_of(harness, 1).matched_ranges == 1);
-  CHECK(stats_of(harness, 1).differences == 0);
+  CHECK(harness.scrub_stats(1).abandoned == 1);
+  CHECK_FALSE(is_verified(harness, 1));
 }
 
 }  // namespace vnode_scrub_test

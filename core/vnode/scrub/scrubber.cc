@@ -1,5 +1,7 @@
 #include "core/vnode/scrub/scrubber.h"
 
+#include <algorithm>
+#include <memory>
 #include <string_view>
 #include <utility>
 
@@ -7,16 +9,20 @@
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
-#include "core/vnode/common/group_committer.h"
-#include "core/vnode/state/stored_vnode.h"
+#include "core/vnode/common/change_writer.h"
 #include "proto/peer.pb.h"
 #include "proto/storage.pb.h"
 
 namespace vordb::vnode {
-
-using crdt::Entry;
-
 namespace {
+
+constexpr uint32_t kMaxScrubRounds = 24;  // per range, without progress
+constexpr uint64_t kFirstRecheckUs = 100'000;
+constexpr uint64_t kAbandonedScrubRetryUs = 600'000'000;
+constexpr uint64_t kScrubPageBytes = 4 << 20;
+constexpr uint64_t kScrubBytesPerRecord = 1024;  // a larger record counts as several
+constexpr size_t kMaxFindings = 16;
+constexpr size_t kMaxFindingKeyBytes = 1024;
 
 // A per-vnode pseudo-random value that staggers scrubs.
 uint64_t spread(PlacementId id, NodeNumber node) {
@@ -25,6 +31,19 @@ uint64_t spread(PlacementId id, NodeNumber node) {
   fingerprint.add(id.n);
   fingerprint.add(node);
   return fingerprint.digest().first;
+}
+
+std::optional<RangeCopy> decode_copy(const pb::ScrubResponse& response) {
+  if (response.names_size() != response.contents_size()) return std::nullopt;
+  RangeCopy copy;
+  for (int i = 0; i < response.names_size(); ++i)
+    copy.contents[response.names(i)] = response.contents(i) | 1;
+  for (const pb::ScrubResponse::NamedEntry& sent : response.wanted()) {
+    auto entry = std::make_shared<crdt::Entry>();
+    if (!from_pb(sent.entry(), entry.get()).ok()) return std::nullopt;
+    copy.wanted[entry_name_hash(sent.name())] = {sent.name(), std::move(entry)};
+  }
+  return copy;
 }
 
 }  // namespace
@@ -36,178 +55,120 @@ bool Scrubber::can_scrub() const {
 }
 
 void Scrubber::tick() {
-  const uint64_t now_us = turn.env.clock.monotonic_us();
-  if (state_.progress_.in_progress()) {
-    if (state_.progress_.has_suspected_mismatch()) check_suspected_mismatch();
-    return compare_if_due();
-  }
+  if (state_.run_) return compare_if_due();
   if (interval_us() == 0) return;
-  if (state_.progress_.poll_schedule(now_us, interval_us(), spread(vnode.id, vnode.self.node)) ||
-      turn.env.buggify(VnodeFaultPoint::kStartScrubEarly))
-    begin(/*is_urgent=*/false);
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  if (state_.due_us_ == 0)
+    state_.due_us_ = now_us + spread(vnode.id, vnode.self.node) % interval_us() + 1;
+  if (now_us >= state_.due_us_ || turn.env.buggify(VnodeFaultPoint::kStartScrubEarly))
+    begin(/*is_urgent=*/false, /*trusted_node=*/0);
+}
+
+void Scrubber::begin(bool is_urgent, NodeNumber trusted_node) {
+  state_.due_us_ = turn.env.clock.monotonic_us() + interval_us();
+  const std::vector<NodeNumber>& owners = vnode.roles.all_owners;
+  if (owners.size() < 2 || !vnode.roles.is_owner) return;
+  vnode.watched_entries.clear();
+  state_.run_ =
+      Box<ScrubState::Run>({.owners = owners,
+                            .is_urgent = is_urgent,
+                            .trusted_node = contains(owners, trusted_node) ? trusted_node : 0,
+                            .began_at = vnode.time.at(turn.env.clock.now())});
+  compare_if_due();
+}
+
+void Scrubber::charge(uint64_t records) {
+  turn.background_limits.scrub_rate.charge(records, turn.env.knobs.vnode.scrub_records_per_s,
+                                           turn.env.clock.monotonic_us());
 }
 
 void Scrubber::compare_if_due() {
-  if (state_.progress_.in_progress() &&
-      state_.progress_.should_request(turn.env.clock.monotonic_us(), turn.env.knobs.vnode))
-    compare_range();
-}
-
-void Scrubber::begin(bool is_urgent) {
-  state_.progress_.reschedule(turn.env.clock.monotonic_us() + interval_us());
-  if (can_scrub() && state_.progress_.begin(vnode.roles.all_owners, vnode.self.node, is_urgent))
-    compare_range();
-}
-
-void Scrubber::compare_range() {
-  if (!can_scrub()) return state_.progress_.stop();
-  const NodeNumber peer = state_.progress_.peer();
-  if (!contains(vnode.roles.all_owners, peer) || state_.progress_.is_out_of_retries() ||
-      turn.env.buggify(VnodeFaultPoint::kAbortScrub))
-    return abandon_peer();
-  if (!GroupCommitter(*this).require_log_rows()) return;
-  ScrubTask task;
-  task.peer = peer;
-  task.session = new_session_id();
-  task.epoch = turn.configuration.epoch;
-  task.disk_snapshot = turn.env.disk.open_snapshot();
-  task.cursor = state_.progress_.range_begin();
-  task.hlc = vnode.time.last();
-  state_.progress_.record_request(task.session, turn.env.clock.monotonic_us());
-  hash_range(std::move(task), /*read_result=*/nullptr);
+  if (!state_.run_) return;
+  ScrubState::Range& range = state_.run_->range;
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const bool has_settled = range.session == 0 && range.comparison.has_suspects() &&
+                           vnode.stable_time.global >= range.comparison.settled_at();
+  if ((now_us < range.retry_us && !has_settled) ||
+      !turn.background_limits.scrub_rate.allows(now_us))
+    return;
+  if (!can_scrub() || state_.run_->owners != vnode.roles.all_owners ||
+      ++range.rounds > kMaxScrubRounds || turn.env.buggify(VnodeFaultPoint::kAbortScrub))
+    return abandon();
+  charge(turn.env.knobs.vnode.scrub_records / 2);
+  range.session = new_session_id();
+  range.retry_us = now_us + turn.env.knobs.vnode.scrub_timeout_us;
+  range.copies.clear();
+  read_range({.session = range.session,
+              .epoch = turn.configuration.epoch,
+              .begin = range.begin,
+              .end = range.end,
+              .hlc = vnode.time.last(),
+              .wanted = range.comparison.begin_round(vnode.stable_time.global)},
+             /*read_result=*/nullptr);
 }
 
 void Scrubber::receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch) {
+  ScrubTask task{from,
+                 request.session(),
+                 epoch,
+                 request.from(),
+                 request.to(),
+                 Hlc{request.hlc()},
+                 {request.wanted().begin(), request.wanted().end()},
+                 request.hash()};
+  std::sort(task.wanted.begin(), task.wanted.end());
   if (!can_scrub() || epoch != turn.configuration.epoch ||
       turn.env.buggify(VnodeFaultPoint::kReportScrubIncomparable))
-    return respond(from, request.session(), kIncomparable, /*entries=*/0);
-  ScrubTask task;
-  task.peer = from;
-  task.is_responder = true;
-  task.session = request.session();
-  task.epoch = epoch;
-  task.disk_snapshot = turn.env.disk.open_snapshot();
-  task.cursor = request.from();
-  task.range_end = request.to();
-  task.hlc = Hlc{request.hlc()};
-  task.peer_clock_hash = {request.clock_high(), request.clock_low()};
-  task.peer_digest = {request.entries(), {request.hash_high(), request.hash_low()}};
-  hash_range(std::move(task), /*read_result=*/nullptr);
-}
-
-void Scrubber::receive(const pb::ScrubResponse& response, NodeNumber from) {
-  if (!state_.progress_.expects(from, response.session())) return;
-  switch (Verdict(response.verdict())) {
-    case kSame:
-      ++turn.metrics.scrub.matched_ranges;
-      turn.metrics.scrub.matched_entries += response.entries();
-      return advance();
-    case kDifferent:
-      state_.progress_.suspect_mismatch(vnode.time.last(), response.entries());
-      // Makes idle owners report a later timestamp, which the confirmation needs.
-      return vnode.stable_time.request(vnode.time.last());
-    case kIncomparable:
-      state_.progress_.schedule_retry();
+    return respond(task, kIncomparable);
+  if (request.conclusion() == kNone) return read_range(std::move(task), /*read_result=*/nullptr);
+  if (request.conclusion() == kVerified) {
+    // The delay keeps the same owner the initiator of the periodic scrubs.
+    state_.due_us_ = turn.env.clock.monotonic_us() + interval_us() + interval_us() / 16;
+    record_verification(task.hlc);
+  } else if (!state_.is_urgent() || state_.run_->trusted_node != request.trusted_node()) {
+    begin(/*is_urgent=*/true, request.trusted_node());
   }
 }
 
-void Scrubber::check_suspected_mismatch() {
-  using Finding = ScrubProgress::MismatchStatus;
-  const auto others = vnode.peers.agreeing_views(vnode.peer_context(turn.configuration));
-  const Finding finding =
-      others ? state_.progress_.evaluate_mismatch(*others, vnode.durable) : Finding::kUndecided;
-  if (finding == Finding::kUndecided) return;
-  if (finding == Finding::kInconclusive) return state_.progress_.schedule_retry();
-  ++turn.metrics.scrub.differences;
-  turn.env.telemetry.log(
-      LogLevel::kError,
-      "partition " + std::to_string(vnode.id.partition) + " (n=" + std::to_string(vnode.id.n) +
-          "): scrub found that the data on node " + std::to_string(state_.progress_.peer()) +
-          " differs from the local data despite equal clocks, in a range of " +
-          std::to_string(state_.progress_.suspected_entries()) + " entries");
-  advance();
-}
-
-void Scrubber::advance() {
-  if (state_.progress_.advance()) compare_range();
-}
-
-void Scrubber::abandon_peer() {
-  ++turn.metrics.scrub.skipped_peers;
-  if (state_.progress_.next_peer()) compare_range();
-}
-
-void Scrubber::hash_range(ScrubTask task, ReadResult* read_result) {
-  for (;;) {
-    std::optional<ReadRequest> request;
-    if (!read_result) {
-      request = next_read(task);
-      if (!request) return finish(std::move(task));
-    }
-    // Takes `read_result` and clears it, or else issues the read. If that has to wait for the
-    // disk, the task is parked and resumes here with the result.
-    const std::optional<ReadResult> result =
-        next_result(state_.tasks_, task, read_result, [&] { return *std::move(request); });
-    if (!result) return;
-    const absl::Status status = consume(*result, task);
-    check_corruption(status);
-    if (status.ok()) continue;
-    turn.env.disk.close_snapshot(task.disk_snapshot);
-    if (!task.is_responder) state_.progress_.stop();
-    return;
+// A responder reads more than the initiator, so that a few additional entries need no second round.
+void Scrubber::read_range(ScrubTask task, ReadResult* read_result) {
+  // If the read has to wait for the disk, the task is parked and resumes here with the result.
+  const std::optional<ReadResult> result = next_result(state_.tasks_, task, read_result, [&] {
+    const uint32_t factor = task.initiator == 0 ? 1 : 2;
+    ReadRequest page = table_read(Table::kEntries);
+    page.begin.append(task.begin);
+    if (!task.end.empty()) page.end = record_key(vnode.id, Table::kEntries, task.end);
+    page.limit_records = factor * uint32_t(turn.env.knobs.vnode.scrub_records);
+    page.limit_bytes = factor * kScrubPageBytes;
+    return page;
+  });
+  if (!result) return;
+  absl::Status status = result->status;
+  RangeCopy copy{.hlc = vnode.time.last()};
+  uint64_t bytes = 0;
+  for (const Record& record : result->records) {
+    status.Update(add_entry(record, task, copy));
+    bytes += record.key.size() + record.value.size();
+  }
+  check_corruption(status);
+  if (result->more) task.end = result->records.back().key.substr(kTablePrefixBytes) + '\0';
+  const bool is_valid = status.ok() && task.epoch == turn.configuration.epoch && can_scrub();
+  if (task.initiator == 0) {
+    charge(result->records.size() / 2 + bytes / kScrubBytesPerRecord);
+    if (is_valid) send_requests(task, std::move(copy));
+  } else if (!is_valid || result->more) {
+    respond(task, is_valid ? kTooLarge : kIncomparable);
+  } else {
+    respond(task, copy.hash() == task.initiator_hash ? kSame : kDifferent, copy);
   }
 }
 
-// Reads the vnode clock first, and then the entries. Returns nullopt if no read remains.
-std::optional<ReadRequest> Scrubber::next_read(const ScrubTask& task) const {
-  if (!task.has_clock) {
-    ReadRequest stored = stored_vnode_request(vnode.id);
-    stored.snapshot = task.disk_snapshot;
-    return stored;
-  }
-  // Beyond this many entries the range is known to differ. The limit is relative to the peer's
-  // count, because the peer's range size may be much larger than the local one.
-  const uint64_t max_entries = task.peer_digest.entries + 4 * turn.env.knobs.vnode.scrub_records;
-  const bool differs = task.is_responder && (task.clock_hash != task.peer_clock_hash ||
-                                             task.digest.entries > max_entries);
-  if (task.is_done || differs) return std::nullopt;
-  ReadRequest page = table_read(Table::kEntries);
-  page.begin.append(task.cursor);
-  if (task.is_responder && !task.range_end.empty())
-    page.end = record_key(vnode.id, Table::kEntries, task.range_end);
-  page.limit_records = uint32_t(turn.env.knobs.vnode.scrub_records);
-  page.snapshot = task.disk_snapshot;
-  return page;
-}
-
-absl::Status Scrubber::consume(const ReadResult& result, ScrubTask& task) {
-  if (!result.status.ok()) return result.status;
-  if (!task.has_clock) {
-    StoredVnode stored;
-    absl::Status decoded = decode_stored_vnode(vnode.id, result.records, &stored);
-    if (!decoded.ok()) return decoded;
-    task.has_clock = true;
-    task.clock_hash = digest_of_fields(stored.clock);
-    task.base = stored.clock.base();
-    return absl::OkStatus();
-  }
-  for (const Record& record : result.records) {
-    if (absl::Status added = hash_entry(record, task); !added.ok()) return added;
-  }
-  if (result.more) task.cursor = result.records.back().key.substr(kTablePrefixBytes) + '\0';
-  // The initiator's single page defines the range. The responder reads until the end of that range.
-  if (!task.is_responder) task.range_end = result.more ? task.cursor : std::string();
-  task.is_done = !task.is_responder || !result.more;
-  return absl::OkStatus();
-}
-
-// Adds an entry to the hash, without the causality metadata that the clock implies, because owners
-// remove that at different times. Entries that each owner garbage-collects independently are
-// excluded, and so is the summary of a Redis key, which is not replicated.
-absl::Status Scrubber::hash_entry(const Record& record, ScrubTask& task) const {
+// Omits the entries that each owner garbage-collects independently, and the summary of a Redis key,
+// which is not replicated.
+absl::Status Scrubber::add_entry(const Record& record, const ScrubTask& task, RangeCopy& copy) {
   const std::string_view raw = std::string_view(record.key).substr(kTablePrefixBytes);
   EntryName name;
-  Entry entry;
+  crdt::Entry entry;
   crdt::EntryKind kind;
   if (absl::Status decoded = decode_entry(record.key, record.value, &entry); !decoded.ok())
     return decoded;
@@ -215,54 +176,223 @@ absl::Status Scrubber::hash_entry(const Record& record, ScrubTask& task) const {
   if (has_name && name.subkey == crdt::kSummarySubkey) return absl::OkStatus();
   if (!has_name || !crdt::parse_kind(name.subkey, &kind))
     return absl::DataLossError("corrupt entry record: invalid key");
-  entry.context.remove_covered(task.base);
   const Bucket* bucket = turn.configuration.bucket(name.bucket);
-  if (!bucket || entry.is_empty() ||
+  if (!bucket || entry.live.empty() ||
       types::data_type(*bucket).may_be_dropped(kind, entry, task.hlc))
     return absl::OkStatus();
-  Fingerprint fingerprint;
-  fingerprint.add(task.digest.hash.first);
-  fingerprint.add(task.digest.hash.second);
-  fingerprint.add(raw);
-  add_fields(entry, fingerprint);
-  task.digest.hash = fingerprint.digest();
-  ++task.digest.entries;
+  const uint64_t hash = entry_name_hash(raw);
+  copy.contents[hash] = content_hash(entry);
+  if (std::binary_search(task.wanted.begin(), task.wanted.end(), hash))
+    copy.wanted[hash] = {std::string(raw), std::make_shared<const crdt::Entry>(std::move(entry))};
   return absl::OkStatus();
 }
 
-void Scrubber::finish(ScrubTask task) {
-  turn.env.disk.close_snapshot(task.disk_snapshot);
-  if (task.is_responder) {
-    const bool comparable =
-        task.clock_hash == task.peer_clock_hash && task.epoch == turn.configuration.epoch;
-    const Verdict verdict = !comparable                       ? kIncomparable
-                            : task.digest == task.peer_digest ? kSame
-                                                              : kDifferent;
-    return respond(task.peer, task.session, verdict, task.digest.entries);
-  }
-  if (!state_.progress_.record_local_read(task)) return;
-  if (task.epoch != turn.configuration.epoch) return state_.progress_.schedule_retry();
+void Scrubber::send_requests(const ScrubTask& task, RangeCopy&& copy) {
+  if (!state_.run_ || state_.run_->range.session != task.session) return;
   pb::PeerMessage message;
   pb::ScrubRequest* request = message.mutable_scrub_request();
   request->set_session(task.session);
   request->set_hlc(task.hlc.word);
-  request->set_from(state_.progress_.range_begin());
-  request->set_to(std::move(task.range_end));
-  request->set_clock_high(task.clock_hash.first);
-  request->set_clock_low(task.clock_hash.second);
-  request->set_entries(task.digest.entries);
-  request->set_hash_high(task.digest.hash.first);
-  request->set_hash_low(task.digest.hash.second);
-  send(task.peer, message);
+  request->set_from(task.begin);
+  request->set_to(task.end);
+  request->set_hash(copy.hash());
+  request->mutable_wanted()->Assign(task.wanted.begin(), task.wanted.end());
+  state_.run_->range.end = task.end;
+  state_.run_->range.copies[vnode.self.node] = std::move(copy);
+  std::vector<NodeNumber> others = state_.run_->owners;
+  std::erase(others, vnode.self.node);
+  send(others, message);
 }
 
-void Scrubber::respond(NodeNumber to, uint64_t session, Verdict verdict, uint64_t entries) {
+void Scrubber::respond(const ScrubTask& task, Verdict verdict, const RangeCopy& copy) {
   pb::PeerMessage message;
   pb::ScrubResponse* response = message.mutable_scrub_response();
-  response->set_session(session);
+  response->set_session(task.session);
   response->set_verdict(verdict);
-  response->set_entries(entries);
+  response->set_hlc(copy.hlc.word);
+  if (verdict == kTooLarge) response->set_to(task.end);
+  if (verdict == kDifferent) {
+    for (const auto& [name, content] : copy.contents) {
+      response->add_names(name);
+      response->add_contents(content);
+    }
+    for (const auto& [hash, named] : copy.wanted) {
+      pb::ScrubResponse::NamedEntry* sent = response->add_wanted();
+      sent->set_name(named.name);
+      to_pb(*named.entry, sent->mutable_entry());
+    }
+  }
+  send(task.initiator, message);
+}
+
+void Scrubber::receive(const pb::ScrubResponse& response, NodeNumber from) {
+  if (!state_.run_ || !contains(state_.run_->owners, from)) return;
+  ScrubState::Range& range = state_.run_->range;
+  if (range.session == 0 || range.session != response.session() || range.copies.empty()) return;
+  if (response.verdict() == kTooLarge && response.to() > range.begin) {
+    if (range.end.empty() || response.to() < range.end) range.end = response.to();
+    range.session = range.retry_us = 0;
+    return;
+  }
+  // The round is repeated after its timeout.
+  if (response.verdict() != kSame && response.verdict() != kDifferent) return;
+  std::optional<RangeCopy> copy =
+      response.verdict() == kSame ? range.copies.at(vnode.self.node) : decode_copy(response);
+  if (!copy) return;
+  copy->hlc = Hlc{response.hlc()};
+  range.copies[from] = *std::move(copy);
+  if (range.copies.size() == state_.run_->owners.size()) end_round();
+}
+
+void Scrubber::end_round() {
+  ScrubState::Range& range = state_.run_->range;
+  std::vector<RangeCopy> copies;
+  for (const NodeNumber owner : state_.run_->owners)
+    copies.push_back(std::move(range.copies.at(owner)));
+  range.copies.clear();
+  range.session = 0;
+  // The watch begins now, so the next settled round must reflect all updates until now.
+  const auto& owners = state_.run_->owners;
+  RangeCopy& local =
+      copies[size_t(std::find(owners.begin(), owners.end(), vnode.self.node) - owners.begin())];
+  local.hlc = vnode.time.last();
+  for (const Difference& difference : range.comparison.end_round(copies, vnode.watched_entries)) {
+    resolve(difference);
+    range.rounds = 0;
+  }
+  if (range.comparison.has_suspects()) {
+    // Most suspects are writes in flight, which need no settled round.
+    range.retry_us =
+        turn.env.clock.monotonic_us() +
+        std::min(kFirstRecheckUs << range.rounds, turn.env.knobs.vnode.scrub_timeout_us);
+    return vnode.stable_time.request(range.comparison.settled_at());
+  }
+  ++turn.metrics.scrub.matched_ranges;
+  turn.metrics.scrub.matched_entries += local.contents.size();
+  if (range.end.empty()) return conclude();
+  range = {.begin = std::string(range.end)};
+  if (state_.is_urgent()) compare_if_due();
+}
+
+void Scrubber::resolve(const Difference& difference) {
+  using State = ScrubFinding::State;
+  ScrubState::Run& run = *state_.run_;
+  EntryName name;
+  crdt::EntryKind kind;
+  if (!parse_entry_name(difference.name, &name) || !crdt::parse_kind(name.subkey, &kind)) return;
+  const auto trusted = std::find(run.owners.begin(), run.owners.end(), run.trusted_node);
+  const std::optional<size_t> source =
+      run.trusted_node != 0 ? size_t(trusted - run.owners.begin()) : difference.find_majority();
+  std::vector<NodeNumber> deviating;
+  State state = State::kRepaired;
+  bool repairs_locally = false;
+  for (size_t owner = 0; owner < run.owners.size(); ++owner) {
+    if (source && difference.are_equal(owner, *source)) continue;
+    deviating.push_back(run.owners[owner]);
+    if (!source || (run.trusted_node == 0 && !difference.can_replace(owner, *source, kind))) {
+      state = State::kUnresolved;
+    } else if (run.owners[owner] != vnode.self.node) {
+      state = std::max(state, State::kDelegated);
+      run.wrong_nodes.insert(run.owners[owner]);
+    } else {
+      KeyTask task = KeyTask::of(name.bucket, name.key);
+      task.action = RepairTask{std::string(name.subkey), difference.copies[owner],
+                               difference.copies[*source]};
+      vnode.tasks.start(std::move(task));
+      repairs_locally = true;
+    }
+  }
+  if (!repairs_locally) vnode.watched_entries.erase(entry_name_hash(difference.name));
+  ++turn.metrics.scrub.differences;
+  run.has_left_difference |= state != State::kRepaired;
+  record_finding(name.bucket, name.key, state, std::move(deviating));
+}
+
+// The summary of a Redis key is left as it is: it was derived from the intact entry.
+TaskStatus Scrubber::repair(KeyTask& task) {
+  const RepairTask& repair = std::get<RepairTask>(task.action);
+  const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  crdt::EntryKind kind;
+  crdt::parse_kind(repair.subkey, &kind);
+  // An update that has arrived since the comparison may supersede the other owners' copy.
+  const uint64_t name = entry_name_hash(entry_name(task.bucket, task.key, repair.subkey));
+  if (vnode.watched_entries.erase(name) == 0 || !can_scrub() || !bucket ||
+      bucket->is_redis() != crdt::is_redis(kind))
+    return TaskStatus::kFinished;
+  crdt::Entry after = repair.after ? *repair.after : crdt::Entry{};
+  after.context = repair.before ? repair.before->context : crdt::VersionVector{};
+  if (!std::all_of(after.live.begin(), after.live.end(),
+                   [&](const crdt::LiveDot& live) { return vnode.clock.contains(live.dot); }))
+    return TaskStatus::kFinished;
+  vnode.time.observe(after.highest_hlc(), turn.env.clock.now());
+  types::Edit edit;
+  edit.changes.push_back(
+      {repair.subkey, repair.before, std::make_shared<const crdt::Entry>(std::move(after))});
+  ChangeWriter(*this).store(task, types::data_type(*bucket), edit);
+  ++turn.metrics.scrub.repairs;
+  return TaskStatus::kFinished;
+}
+
+void Scrubber::record_finding(BucketId bucket, std::string_view key, ScrubFinding::State state,
+                              std::vector<NodeNumber> nodes) {
+  std::vector<ScrubFinding>& findings = state_.findings_;
+  key = key.substr(0, kMaxFindingKeyBytes);
+  const uint64_t time_ms = state_.run_->began_at.ms();
+  const auto of_run = [&](const ScrubFinding& finding) { return finding.time_ms == time_ms; };
+  if (std::none_of(findings.begin(), findings.end(), of_run)) {
+    turn.env.telemetry.log(
+        LogLevel::kError,
+        "partition " + std::to_string(vnode.id.partition) + " (n=" + std::to_string(vnode.id.n) +
+            "): a scrub found that the replicas differ; see `vordb-cli scrub status`");
+  }
+  // A key with several different entries keeps the worst state, and so does a full list.
+  auto replaced = std::find_if(findings.begin(), findings.end(), [&](const ScrubFinding& finding) {
+    return finding.bucket == bucket && finding.key == key;
+  });
+  if (replaced == findings.end() && findings.size() == kMaxFindings) {
+    replaced = std::min_element(findings.begin(), findings.end(), [](const auto& a, const auto& b) {
+      return std::pair(a.time_ms, a.state) < std::pair(b.time_ms, b.state);
+    });
+  }
+  if (replaced != findings.end()) {
+    if (of_run(*replaced) && replaced->state > state) return;
+    findings.erase(replaced);
+  }
+  findings.push_back({bucket, std::string(key), state, std::move(nodes), time_ms});
+}
+
+void Scrubber::conclude() {
+  const Box<ScrubState::Run> run = std::exchange(state_.run_, {});
+  std::erase_if(state_.findings_, [&](const ScrubFinding& finding) {
+    return finding.state != ScrubFinding::State::kRepaired && finding.time_ms != run->began_at.ms();
+  });
+  std::vector<NodeNumber> to(run->wrong_nodes.begin(), run->wrong_nodes.end());
+  if (!run->has_left_difference) {
+    record_verification(run->began_at);
+    to = run->owners;
+    std::erase(to, vnode.self.node);
+  }
+  if (to.empty()) return;
+  pb::PeerMessage message;
+  pb::ScrubRequest* request = message.mutable_scrub_request();
+  request->set_conclusion(run->has_left_difference ? kMustRepair : kVerified);
+  request->set_hlc(run->began_at.word);
+  request->set_trusted_node(run->trusted_node);
   send(to, message);
+}
+
+void Scrubber::record_verification(Hlc began_at) {
+  std::erase_if(state_.findings_, [](const ScrubFinding& finding) {
+    return finding.state != ScrubFinding::State::kRepaired;
+  });
+  if (began_at.ms() > vnode.status.verified_ms) mutable_status().verified_ms = began_at.ms();
+}
+
+void Scrubber::abandon() {
+  ++turn.metrics.scrub.abandoned;
+  state_.run_ = {};
+  state_.due_us_ = turn.env.clock.monotonic_us() + std::min(interval_us(), kAbandonedScrubRetryUs);
+  vnode.watched_entries.clear();
 }
 
 }  // namespace vordb::vnode

@@ -1,15 +1,25 @@
-// Runs scrubs, which detect silent divergence by comparing hashes of this vnode's entries with
-// those of the other owners, range by range (scrub_task.h).
+// Runs scrubs, which find entries that differ between owners although those have merged the same
+// mutations, as after silent corruption (D21).
 //
-// The initiator hashes one page of entries and its *vnode clock*, the set of merged mutations. The
-// responder hashes the same range and replies with a verdict. Entries are comparable only under
-// equal clocks and configurations (epochs). Even then, a read repair may have delivered a change
-// early, so a difference is reported only after all owners have confirmed that clock. A scrub
-// repairs nothing, because it cannot determine which owner is correct.
+// The *initiator* hashes one page of its entries, and sends the hash to all other owners. An owner
+// whose hash of that range differs responds with a hash of each entry. range_comparison.h tells
+// writes in flight from real differences. Each owner repairs only its own entries (D22), so an
+// initiator that finds another owner to be wrong asks it to run a scrub.
+// Rules such as D21 are in docs/internals/replication.md.
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/api/scrub_report.h"
+#include "core/base/box.h"
 #include "core/vnode/common/component.h"
-#include "core/vnode/scrub/scrub_progress.h"
+#include "core/vnode/scrub/range_comparison.h"
 #include "core/vnode/scrub/scrub_task.h"
 
 namespace vordb::pb {
@@ -22,14 +32,48 @@ namespace vordb::vnode {
 // The state that is private to the Scrubber.
 class ScrubState {
  public:
-  bool in_progress() const { return progress_.in_progress(); }
-  void check_invariants() const { progress_.check_invariants(); }
+  bool in_progress() const { return bool(run_); }
+  // Whether a scrub is in progress that runs as fast as the shard's rate limit allows. A periodic
+  // one compares one range per sync interval.
+  bool is_urgent() const { return run_ && run_->is_urgent; }
+  const std::vector<ScrubFinding>& findings() const { return findings_; }
+  size_t unresolved_keys() const {
+    return size_t(std::count_if(findings_.begin(), findings_.end(), [](const ScrubFinding& f) {
+      return f.state == ScrubFinding::State::kUnresolved;
+    }));
+  }
 
  private:
   friend class Scrubber;
-  ScrubProgress progress_;
+
+  struct Range {
+    std::string begin;  // the first entry name
+    std::string end;    // the start of the next range; empty: the end of the table
+    RangeComparison comparison;
+    uint64_t session = 0;                    // of the current round; 0: none is in progress
+    uint64_t retry_us = 0;                   // the next round begins at this time at the latest
+    uint32_t rounds = 0;                     // since the last progress
+    std::map<NodeNumber, RangeCopy> copies;  // those that the current round has collected
+    VORDB_FIELDS(Range, begin, end, comparison, session, retry_us, rounds, copies)
+  };
+  struct Run {
+    std::vector<NodeNumber> owners;  // of all sites, including this one
+    bool is_urgent = false;
+    NodeNumber trusted_node = 0;
+    Hlc began_at;
+    bool has_left_difference = false;
+    std::set<NodeNumber> wrong_nodes;  // the owners that can repair their entries
+    Range range;
+    VORDB_FIELDS(Run, owners, is_urgent, trusted_node, began_at, has_left_difference, wrong_nodes,
+                 range)
+  };
+
+  uint64_t due_us_ = 0;  // the start of the next periodic scrub; 0: not scheduled yet
+  Box<Run> run_;
+  std::vector<ScrubFinding> findings_;  // the latest ones, oldest first
   ParkedTasks<ScrubTask> tasks_;
-  VORDB_FIELDS(ScrubState, progress_, tasks_)
+
+  VORDB_FIELDS(ScrubState, due_us_, run_, findings_, tasks_)
 };
 
 class Scrubber : Component {
@@ -37,36 +81,39 @@ class Scrubber : Component {
   Scrubber(const Component& component, ScrubState& state, bool is_fetching_snapshot)
       : Component(component), state_(state), is_fetching_snapshot_(is_fetching_snapshot) {}
 
-  // Called every sync interval. Begins a scrub if one is scheduled, and sends pending requests.
+  // Called every sync interval. Begins a scrub if one is scheduled, or continues one.
   void tick();
-  // Continues a scrub that is not waiting for a response. A comparison needs the clock rows on
-  // disk, so call this also when a spill is durable (D20).
+  // Begins the next round of a scrub in progress, unless it must wait.
   void compare_if_due();
-  // Begins a scrub now: with all other owners if `is_urgent`, otherwise only with those that have
-  // higher node numbers, so that each pair is compared once.
-  void begin(bool is_urgent);
+  // Begins a scrub, which replaces one in progress. See ScrubCommand for `trusted_node`.
+  void begin(bool is_urgent, NodeNumber trusted_node);
+
   void receive(const pb::ScrubRequest& request, NodeNumber from, uint64_t epoch);
   void receive(const pb::ScrubResponse& response, NodeNumber from);
   // Continues the task that has waited for the disk operation `op`.
-  void resume(OpId op, ReadResult& result) { hash_range(state_.tasks_.unpark(op), &result); }
+  void resume(OpId op, ReadResult& result) { read_range(state_.tasks_.unpark(op), &result); }
+  // Runs a RepairTask.
+  TaskStatus repair(KeyTask& task);
 
  private:
-  // The result for one range. It is kIncomparable if, for example, the owners have merged different
-  // mutations or have different configurations.
-  enum Verdict : uint32_t { kSame, kDifferent, kIncomparable };
+  // The values of pb::ScrubResponse::verdict and pb::ScrubRequest::conclusion.
+  enum Verdict : uint32_t { kSame, kDifferent, kIncomparable, kTooLarge };
+  enum Conclusion : uint32_t { kNone, kVerified, kMustRepair };
 
   bool can_scrub() const;
   uint64_t interval_us() const { return turn.options.scrub_interval_ms * 1000; }
-  void compare_range();
-  void check_suspected_mismatch();
-  void advance();
-  void abandon_peer();
-  void hash_range(ScrubTask task, ReadResult* read_result);
-  std::optional<ReadRequest> next_read(const ScrubTask& task) const;
-  absl::Status consume(const ReadResult& result, ScrubTask& task);
-  absl::Status hash_entry(const Record& record, ScrubTask& task) const;
-  void finish(ScrubTask task);
-  void respond(NodeNumber to, uint64_t session, Verdict verdict, uint64_t entries);
+  void charge(uint64_t records);
+  void read_range(ScrubTask task, ReadResult* read_result);
+  absl::Status add_entry(const Record& record, const ScrubTask& task, RangeCopy& copy);
+  void send_requests(const ScrubTask& task, RangeCopy&& copy);
+  void respond(const ScrubTask& task, Verdict verdict, const RangeCopy& copy = {});
+  void end_round();
+  void resolve(const Difference& difference);
+  void record_finding(BucketId bucket, std::string_view key, ScrubFinding::State state,
+                      std::vector<NodeNumber> nodes);
+  void conclude();
+  void record_verification(Hlc began_at);
+  void abandon();
 
   ScrubState& state_;
   bool is_fetching_snapshot_;

@@ -124,6 +124,7 @@ struct BackgroundLimits {
   std::map<NodeNumber, TransferWindow> distant_transfers;  // catch-ups and snapshots, by source
   ByteRateLimit catch_up_rate;
   ByteRateLimit gossip_rate;  // anti-entropy data that the peer did not request
+  ByteRateLimit scrub_rate;   // in records
   SlotLeases fast_scans;      // concurrent garbage collection scans that have fallen behind
   ExpansionBudget expansions;
 
@@ -143,7 +144,7 @@ struct BackgroundLimits {
     return count;
   }
   VORDB_FIELDS(BackgroundLimits, catch_ups, distant_transfers, catch_up_rate, gossip_rate,
-               fast_scans, expansions)
+               scrub_rate, fast_scans, expansions)
 };
 
 }  // namespace vordb::vnode

@@ -23,6 +23,7 @@ void encode_status(const ReplicaStatus& from, pb::VnodeState* to) {
   to->set_synced(from.can_serve_reads);
   to->set_results_since(from.results_since_epoch);
   to->set_created_epoch(from.created_epoch);
+  to->set_verified_ms(from.verified_ms);
 }
 
 ReplicaStatus decode_status(const pb::VnodeState& from) {
@@ -46,6 +47,7 @@ ReplicaStatus decode_status(const pb::VnodeState& from) {
   status.can_serve_reads = from.synced();
   status.results_since_epoch = from.results_since();
   status.created_epoch = from.created_epoch();
+  status.verified_ms = from.verified_ms();
   return status;
 }
 

@@ -125,6 +125,14 @@ struct StripTask {
   VORDB_FIELDS(StripTask, subkey)
 };
 
+// Replaces an entry that a scrub has found to be wrong. Null means absent.
+struct RepairTask {
+  std::string subkey;
+  SharedEntry before;
+  SharedEntry after;
+  VORDB_FIELDS(RepairTask, subkey, before, after)
+};
+
 // Tasks on the same key are serialized.
 struct KeyTask {
   // Returns a task with the key and its hash set. The caller sets `action`.
@@ -141,7 +149,7 @@ struct KeyTask {
   BucketId bucket = 0;
   uint64_t hash = 0;
   std::string key;
-  std::variant<MutateTask, MergeTask, SweepTask, StripTask> action;
+  std::variant<MutateTask, MergeTask, SweepTask, StripTask, RepairTask> action;
   KeyLoadState load;
   VORDB_FIELDS(KeyTask, bucket, hash, key, action, load)
 };

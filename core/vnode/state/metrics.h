@@ -30,13 +30,14 @@ struct ReplicationStats {
                delta_bytes, gossip_keys, gossip_bytes, ignored_future_messages)
 };
 
-// Results of scrubs, which compare the data of two owners range by range, using hashes.
+// Results of the scrubs that this node has initiated.
 struct ScrubStats {
-  uint64_t matched_ranges = 0;
-  uint64_t matched_entries = 0;  // entries in the matching ranges
-  uint64_t differences = 0;      // ranges with a confirmed mismatch
-  uint64_t skipped_peers = 0;    // peers given up on, usually after too many retries
-  VORDB_FIELDS(ScrubStats, matched_ranges, matched_entries, differences, skipped_peers)
+  uint64_t matched_ranges = 0;   // ranges that were compared with all other owners
+  uint64_t matched_entries = 0;  // local entries in those ranges
+  uint64_t differences = 0;      // entries with a confirmed difference
+  uint64_t repairs = 0;          // local entries that were replaced
+  uint64_t abandoned = 0;        // scrubs that could not be completed
+  VORDB_FIELDS(ScrubStats, matched_ranges, matched_entries, differences, repairs, abandoned)
 };
 
 struct VnodeMetrics {

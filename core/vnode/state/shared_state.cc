@@ -104,13 +104,21 @@ void SharedState::update_roles(const Configuration& configuration) {
 bool SharedState::has_all_renewals(const Bucket& bucket, Hlc expiry,
                                    const Configuration& configuration) const {
   const size_t owners = roles.owners.size();
-  const size_t w = std::min<size_t>(bucket.config.write_quorum, owners);
+  const size_t w =
+      std::min<size_t>({bucket.established_quorums().write, bucket.target_quorums().write, owners});
   const auto is_covered = [&](NodeNumber owner) {
     if (owner == self.node) return true;
     const PeerView* view = peers.find_current(owner, peer_context(configuration));
     return view && view->hlc > expiry && clock.covers(view->clock);
   };
   return size_t(std::count_if(roles.owners.begin(), roles.owners.end(), is_covered)) + w > owners;
+}
+
+bool SharedState::has_writes_before(uint64_t partition_version) const {
+  return std::all_of(roles.site_peers.begin(), roles.site_peers.end(), [&](NodeNumber peer) {
+    const PeerView* view = peers.find_covered(peer);
+    return view && view->partition_version >= partition_version;
+  });
 }
 
 bool SharedState::has_pending_results() const {

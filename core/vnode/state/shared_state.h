@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "core/base/ids.h"
 #include "core/cluster/config/configuration.h"
 #include "core/crdt/vnode_clock.h"
+#include "core/storage/record_keys.h"
 #include "core/vnode/peers/peer_view_table.h"
 #include "core/vnode/peers/roles.h"
 #include "core/vnode/peers/stable_time.h"
@@ -72,6 +74,12 @@ struct SharedState {
   // Work in progress.
   UncommittedWrites uncommitted;
   TaskTable tasks;
+  // The entry_name_hash() of the entries that a scrub suspects. Any update of one removes it (D22).
+  std::set<uint64_t> watched_entries;
+  void record_update(const KeyTask& task, std::string_view subkey) {
+    if (!watched_entries.empty()) [[unlikely]]
+      watched_entries.erase(entry_name_hash(entry_name(task.bucket, task.key, subkey)));
+  }
 
   // Whether this former owner lacks a full copy, and so needs a snapshot before it can hand off its
   // data (C22).
@@ -108,6 +116,9 @@ struct SharedState {
   // Whether this vnode has every acknowledged write that could have extended a TTL beyond `expiry`
   // (D12).
   bool has_all_renewals(const Bucket& bucket, Hlc expiry, const Configuration& configuration) const;
+  // Whether this vnode durably has all writes that its site acknowledged under lower versions
+  // (C40).
+  bool has_writes_before(uint64_t partition_version) const;
   // Whether a newer generation of this vnode exists, which means that this one runs from a cloned
   // disk or a restored backup.
   bool is_superseded() const { return status.fence.is_retired(self); }
@@ -138,7 +149,8 @@ struct SharedState {
   void add_to(Fingerprint& fingerprint) const;
   void check_invariants() const;
   VORDB_FIELDS(SharedState, id, self, roles, clock, status, time, unstripped_entries, log,
-               journaled, lifecycle, durable, peers, stable_time, uncommitted, tasks)
+               journaled, lifecycle, durable, peers, stable_time, uncommitted, tasks,
+               watched_entries)
 };
 
 }  // namespace vordb::vnode

@@ -368,8 +368,8 @@ void VnodeHarness::poll(NodeNumber node) {
   step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.poll(turn); });
 }
 
-void VnodeHarness::scrub(NodeNumber node) {
-  step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.scrub(turn); });
+void VnodeHarness::scrub(NodeNumber node, NodeNumber trusted_node) {
+  step(node, [&](vnode::Vnode& v, vnode::Turn& turn) { v.scrub(trusted_node, turn); });
   if (vnode(node).state().journaled.is_spilling()) run_until_idle(node);
 }
 

@@ -169,7 +169,7 @@ class VnodeHarness {
   void tick(NodeNumber node);
   void sweep(NodeNumber node);
   void poll(NodeNumber node);
-  void scrub(NodeNumber node);
+  void scrub(NodeNumber node, NodeNumber trusted_node = 0);
   void sweep_all();  // collects garbage on every node and commits the result
 
   // Runs `rounds` rounds of announcements, one second apart, and delivers and commits everything.

@@ -41,9 +41,9 @@ Procedure script_load, script_exists, script_flush, script_kill, rename;
 Procedure subscribe, unsubscribe, publish, pubsub_channels, pubsub_numpat, pubsub_numsub;
 // connection_procedures.cc
 Procedure ping, echo, hello, auth, quit, reset, read_mode, client_id, client_setname,
-    client_getname, client_setinfo, client_list, client_no_evict;
+    client_getname, client_setinfo, client_list, client_kill, client_no_evict;
 // server_procedures.cc
 Procedure time, info, role, wait, config_get, config_set, reply_ok, help, command_info,
-    command_count, command_docs, command_list, command_getkeys;
+    command_count, command_docs, command_list, command_getkeys, slowlog;
 
 }  // namespace vordb::redis::procedure

@@ -1,0 +1,95 @@
+#include "core/cluster/config/bucket_updates.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "absl/strings/str_cat.h"
+
+namespace vordb::cluster {
+namespace {
+
+void set_quorums(Bucket& bucket, BucketQuorums quorums) {
+  bucket.config.write_quorum = quorums.write;
+  bucket.config.read_quorum = quorums.read;
+}
+
+// Without a TTL, keys are read and written without regard to expiry. Turning it off would therefore
+// revive expired keys, and turning it on would split a key into parts with and without an expiry.
+absl::Status check_ttl_update(const BucketConfig& before, uint64_t ttl_seconds) {
+  if ((before.ttl_seconds == 0) == (ttl_seconds == 0)) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("ttl_seconds cannot change from ", before.ttl_seconds, " to ", ttl_seconds,
+                   ", because expiry cannot be turned on or off; create another bucket, and copy "
+                   "the keys with dump and load"));
+}
+
+absl::Status check_site_sizes(const Configuration& current, BucketQuorums from, BucketQuorums to) {
+  const size_t raised =
+      std::max(to.write > from.write ? to.write : 0, to.read > from.read ? to.read : 0);
+  for (SiteId site = 0; site < SiteId(current.sites.size()); ++site) {
+    const size_t members = count_remaining_members(current, site);
+    if (members == 0 || members >= raised) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("a quorum of ", raised, " would make requests fail, because ",
+                     current.has_several_sites() ? "site " + current.sites[site] : "the cluster",
+                     " has only ", members, members == 1 ? " member" : " members",
+                     "; add members first, or set accept_loss (--accept-loss) to proceed"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+const Bucket* bucket_to_update(const Configuration& configuration, const BucketUpdate& update) {
+  const Bucket* bucket = configuration.bucket(std::string_view(update.name));
+  return bucket ? bucket : configuration.unopened_database(update.name);
+}
+
+BucketQuorums updated_quorums(const Bucket& bucket, const BucketUpdate& update) {
+  const BucketQuorums before = bucket.target_quorums();
+  return {update.write_quorum == 0 ? before.write : update.write_quorum,
+          update.read_quorum == 0 ? before.read : update.read_quorum};
+}
+
+absl::StatusOr<Configuration> update_bucket(const Configuration& current,
+                                            const BucketUpdate& update, bool accept_loss) {
+  const Bucket* before = bucket_to_update(current, update);
+  if (!before) return absl::NotFoundError("bucket not found");
+  const BucketQuorums from = before->established_quorums(), to = updated_quorums(*before, update);
+  Bucket after{before->id, before->config};
+  set_quorums(after, to);
+  after.config.ttl_seconds = update.ttl_seconds.value_or(before->config.ttl_seconds);
+  absl::Status valid = check_bucket_config(after.config);
+  if (valid.ok()) valid = check_ttl_update(before->config, after.config.ttl_seconds);
+  if (valid.ok() && !accept_loss) valid = check_site_sizes(current, before->quorums(), to);
+  if (!valid.ok()) return valid;
+  const bool keeps_quorums = to == before->target_quorums();
+  // An update without effect takes an entry too, because `current` may be outdated.
+  Configuration next = successor(current);
+  if (keeps_quorums) {
+    after.change = before->change;
+  } else if (to.write > from.write || to.read > from.read) {
+    after.change = QuorumChange{next.epoch, from, to};
+    // Owners then reject the requests of coordinators that still use the old quorums (C11).
+    for (Partition& partition : next.partitions) partition.partition_version = next.epoch;
+  }
+  if (after.change)
+    set_quorums(after, {std::max(from.write, to.write), std::max(from.read, to.read)});
+  next.add_bucket(std::move(after));
+  return next;
+}
+
+bool try_finish_quorum_changes(Configuration& next, uint64_t barrier_epoch) {
+  // A later owner may have copied its data from owners that had not passed the barrier yet.
+  const auto has_changed = [&](const Partition& p) { return p.partition_version > barrier_epoch; };
+  if (next.quorum_change_epoch() == 0 ||
+      std::any_of(next.partitions.begin(), next.partitions.end(), has_changed))
+    return false;
+  for (auto& [id, bucket] : next.buckets) {
+    set_quorums(bucket, bucket.target_quorums());
+    bucket.change.reset();
+  }
+  return true;
+}
+
+}  // namespace vordb::cluster

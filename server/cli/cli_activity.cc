@@ -1,0 +1,398 @@
+// The vordb-cli commands that show what a cluster stores and what its clients do, and those that
+// drain, compact and scrub a node.
+#include <fmt/chrono.h>
+
+#include <CLI/CLI.hpp>
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "server/cli/cli.h"
+#include "server/cli/cli_json.h"
+#include "server/cli/command_error.h"
+#include "server/cli/text_table.h"
+#include "server/common/printable.h"
+
+namespace vordb::server {
+namespace {
+
+constexpr auto kJobPollInterval = std::chrono::milliseconds(200);
+// Another replica needs a few sync intervals to confirm and repair a difference.
+constexpr auto kRepairTimeout = std::chrono::seconds(60);
+
+std::string plain_text(const Json& value) {
+  if (value.is_array())
+    return fmt::format("{}", fmt::join(value.get<std::vector<std::string>>(), ", "));
+  return value.is_null() ? "-" : value.is_string() ? value.get<std::string>() : value.dump();
+}
+std::string key_text(const Json& key) { return key.is_null() ? "(hidden)" : plain_text(key); }
+std::string us_as_ms(const Json& us) { return fmt::format("{:.1f}", us.get<double>() / 1000); }
+std::string ms_as_seconds(const Json& ms) { return fmt::format("{} s", ms.get<uint64_t>() / 1000); }
+std::string utc_text(const Json& ms) {
+  if (ms.is_null()) return "never";
+  return fmt::format("{:%Y-%m-%d %H:%M:%S}", fmt::gmtime(std::time_t(ms.get<int64_t>() / 1000)));
+}
+
+struct Column {
+  const char* title;  // as in TextTable
+  const char* field;
+  std::string (*format)(const Json&) = plain_text;
+};
+
+void print_rows(Cli& cli, const Json& rows, const std::vector<Column>& columns,
+                size_t limit = SIZE_MAX) {
+  std::vector<std::string> titles;
+  titles.reserve(columns.size());
+  for (const Column& column : columns) titles.emplace_back(column.title);
+  TextTable table(titles);
+  for (size_t i = 0; i < std::min(limit, rows.size()); ++i) {
+    std::vector<std::string> cells;
+    cells.reserve(columns.size());
+    for (const Column& column : columns) cells.push_back(column.format(rows[i].at(column.field)));
+    table.add(std::move(cells));
+  }
+  cli.out << table.to_string();
+}
+
+Json query(Cli& cli, const char* target) {
+  Json json;
+  exit_on_failure(cli_http_call(cli, "GET", target, "", cli.timeout_ms, &json));
+  return json;
+}
+
+Json send_command(Cli& cli, const char* target, const Json& body = Json::object()) {
+  Json json;
+  exit_on_failure(cli_http_call(cli, "POST", target, body.dump(), cli.timeout_ms, &json));
+  return json;
+}
+
+// Prints the response as JSON, or else calls `print_text`.
+int print_result(Cli& cli, const Json& response, const std::function<void()>& print_text) {
+  if (cli.json) {
+    print_json(cli, response);
+  } else {
+    print_text();
+  }
+  return report_gaps(cli, response);
+}
+
+int print_ok(Cli& cli, const Json& response) {
+  return print_result(cli, response, [&] { cli.out << "ok\n"; });
+}
+
+// Polls `target` until `progress` returns an empty text, and shows the other texts on a terminal.
+Json await_job(Cli& cli, const char* target,
+               const std::function<std::string(const Json&)>& progress) {
+  for (;; std::this_thread::sleep_for(kJobPollInterval)) {
+    Json json = query(cli, target);
+    const std::string text = progress(json);
+    if (cli.err_is_terminal) cli.err << fmt::format("\r{:<60}\r", text) << std::flush;
+    if (text.empty()) return json;
+  }
+}
+
+struct ActivityOptions {
+  size_t limit = 20;
+  bool slow = false, reset = false, cancel = false, no_wait = false, partitions = false,
+       yes = false;
+  int64_t threshold_ms = -1;
+  uint64_t id = 0;
+  std::string trusted_node;
+};
+
+int show_usage(Cli& cli, const ActivityOptions&) {
+  const Json usage = query(cli, "/admin/usage");
+  return print_result(cli, usage, [&] {
+    print_rows(cli, usage.at("buckets"),
+               {{"bucket", "name"},
+                {">keys", "keys"},
+                {">with TTL", "expiring_keys"},
+                {">size per copy", "bytes", size_text},
+                {"count", "exact", [](const Json& exact) -> std::string {
+                   return exact.get<bool>() ? "exact" : "estimated";
+                 }}});
+    cli.out << '\n';
+    print_rows(cli, usage.at("nodes"),
+               {{"node", "node_id"},
+                {">keys", "keys"},
+                {">size", "bytes", size_text},
+                {">on disk", "disk_bytes", size_text},
+                {">age", "age_ms", ms_as_seconds}});
+  });
+}
+
+int show_slow_log(Cli& cli, const ActivityOptions& options) {
+  if (options.reset) {
+    Json body = Json::object();
+    if (options.threshold_ms >= 0) body["threshold_ms"] = options.threshold_ms;
+    return print_ok(cli, send_command(cli, "/admin/reset-slowlog", body));
+  }
+  const Json log = query(cli, "/admin/slowlog");
+  return print_result(cli, log, [&] {
+    if (log.at("requests").empty()) {
+      cli.out << "no request has taken " << log.at("threshold_ms") << " ms or longer\n";
+      return;
+    }
+    print_rows(cli, log.at("requests"),
+               {{"time (UTC)", "time_ms", utc_text},
+                {"node", "node_id"},
+                {">total ms", "duration_us", us_as_ms},
+                {">queue", "queue_us", us_as_ms},
+                {">disk", "disk_us", us_as_ms},
+                {">replicas", "replicas_us", us_as_ms},
+                {"operation", "operation"},
+                {"status", "status"},
+                {"bucket", "bucket"},
+                {"key", "key", key_text},
+                {">client", "client_id"},
+                {"address", "address"},
+                {"user", "user"}},
+               options.limit);
+  });
+}
+
+int show_hot_keys(Cli& cli, const ActivityOptions& options) {
+  const Json hot = query(cli, "/admin/hot-keys");
+  return print_result(cli, hot, [&] {
+    print_rows(cli, hot.at("keys"),
+               {{"bucket", "bucket"},
+                {"key", "key", key_text},
+                {">requests/s", "requests_per_s"},
+                {">writes/s", "writes_per_s"},
+                {"through nodes", "nodes"}},
+               options.limit);
+  });
+}
+
+int show_largest_keys(Cli& cli, const ActivityOptions& options) {
+  send_command(cli, "/admin/find-largest-keys");
+  const Json largest = await_job(cli, "/admin/largest-keys", [](const Json& json) {
+    return json.at("running").get<bool>()
+               ? fmt::format("searching: {:.0f}%", 100 * json.at("progress").get<double>())
+               : "";
+  });
+  return print_result(cli, largest, [&] {
+    print_rows(cli, largest.at("keys"),
+               {{"bucket", "bucket"},
+                {"key", "key", key_text},
+                {">size", "bytes", size_text},
+                {">entries", "entries"}},
+               options.limit);
+  });
+}
+
+int list_clients(Cli& cli, const ActivityOptions& options) {
+  const Json clients = query(cli, options.slow ? "/admin/slow-clients" : "/admin/clients");
+  std::vector<Column> columns = {{">id", "id"},
+                                 {"address", "address"},
+                                 {"protocol", "protocol"},
+                                 {"user", "user"},
+                                 {"name", "name"},
+                                 {">age", "age_ms", ms_as_seconds},
+                                 {">idle", "idle_ms", ms_as_seconds},
+                                 {">requests", "requests"},
+                                 {">slow", "slow_requests"},
+                                 {">unread", "unsent_bytes", size_text},
+                                 {">received", "received_bytes", size_text},
+                                 {">sent", "sent_bytes", size_text}};
+  if (options.slow) columns.insert(columns.begin(), {"node", "node_id"});
+  return print_result(cli, clients, [&] { print_rows(cli, clients.at("clients"), columns); });
+}
+
+int close_client(Cli& cli, const ActivityOptions& options) {
+  return print_ok(cli, send_command(cli, "/admin/close-client", {{"id", options.id}}));
+}
+
+int drain_node(Cli& cli, const ActivityOptions& options) {
+  return print_ok(cli, send_command(cli, options.cancel ? "/admin/resume" : "/admin/drain"));
+}
+
+int compact_node(Cli& cli, const ActivityOptions& options) {
+  const Json started = send_command(cli, "/admin/compact");
+  if (options.no_wait) return print_ok(cli, started);
+  const Json result = await_job(cli, "/admin/compaction", [](const Json& json) {
+    return json.at("running").get<bool>()
+               ? fmt::format("compacted {} of {} column families",
+                             json.at("compacted_families").dump(), json.at("families").dump())
+               : "";
+  });
+  if (result.contains("failure") || result.at("families") == 0) {
+    throw CommandError(
+        kCliIncomplete, "UNAVAILABLE",
+        "the compaction ended early: " + result.value("failure", "the node has restarted"),
+        "Check the node's free space and its log, and repeat the command.");
+  }
+  return print_result(cli, result, [&] {
+    cli.out << fmt::format("compacted {} into {}\n", size_text(result.at("bytes_before")),
+                           size_text(result.at("bytes_after")));
+  });
+}
+
+size_t count_rows(const Json& rows, const char* field, const Json& value) {
+  return size_t(std::count_if(rows.begin(), rows.end(),
+                              [&](const Json& row) { return row.at(field) == value; }));
+}
+
+void print_scrub(Cli& cli, const Json& scrub, bool lists_partitions) {
+  const Json& partitions = scrub.at("partitions");
+  if (partitions.empty()) {
+    cli.out << "this node has no partition with other replicas\n";
+    return;
+  }
+  if (lists_partitions) {
+    print_rows(cli, partitions,
+               {{">partition", "partition"},
+                {">replicas", "replication_n"},
+                {"verified (UTC)", "verified_ms", utc_text},
+                {"running", "running"}});
+  }
+  Json oldest;
+  for (const Json& partition : partitions) {
+    const Json& verified = partition.at("verified_ms");
+    if (!verified.is_null() && (oldest.is_null() || verified < oldest)) oldest = verified;
+  }
+  cli.out << fmt::format("{} of {} partitions verified{}; {} being scrubbed\n",
+                         partitions.size() - count_rows(partitions, "verified_ms", nullptr),
+                         partitions.size(),
+                         oldest.is_null() ? "" : ", the oldest at " + utc_text(oldest) + " UTC",
+                         count_rows(partitions, "running", true));
+  if (scrub.at("differences").empty()) return;
+  cli.out << '\n';
+  print_rows(cli, scrub.at("differences"),
+             {{"found (UTC)", "time_ms", utc_text},
+              {">partition", "partition"},
+              {"bucket", "bucket"},
+              {"key", "key", key_text},
+              {"deviating nodes", "nodes"},
+              {"state", "state"}});
+  if (count_rows(scrub.at("differences"), "state", "unresolved") == 0) return;
+  cli.out << "\nThe unresolved keys were not repaired, because that could destroy a write. Choose "
+             "the node whose "
+             "copies to keep, and run:\n  vordb-cli scrub start --trust NODE\n";
+}
+
+int show_scrub(Cli& cli, const ActivityOptions& options) {
+  const Json scrub = query(cli, "/admin/scrub");
+  return print_result(cli, scrub, [&] { print_scrub(cli, scrub, options.partitions); });
+}
+
+int start_scrub(Cli& cli, const ActivityOptions& options) {
+  Json body = Json::object();
+  if (!options.trusted_node.empty()) {
+    require_confirmation(
+        cli, options.yes,
+        fmt::format("Every copy that differs from that of {} will be overwritten or deleted.",
+                    options.trusted_node));
+    body = {{"trust", options.trusted_node}, {"accept_loss", true}};
+  }
+  const Json start_ms = query(cli, "/admin/scrub").at("time_ms");
+  const Json started = send_command(cli, "/admin/full-sync", body);
+  if (options.no_wait) return print_ok(cli, started);
+  auto repair_deadline = std::chrono::steady_clock::now() + kRepairTimeout;
+  const Json scrub = await_job(cli, "/admin/scrub", [&](const Json& json) -> std::string {
+    const auto now = std::chrono::steady_clock::now();
+    if (const size_t running = count_rows(json.at("partitions"), "running", true); running != 0) {
+      repair_deadline = now + kRepairTimeout;
+      return fmt::format("{} partitions remaining", running);
+    }
+    return now < repair_deadline && count_rows(json.at("differences"), "state", "repairing") != 0
+               ? "waiting for other nodes to repair their copies"
+               : "";
+  });
+  print_result(cli, scrub, [&] { print_scrub(cli, scrub, false); });
+  const Json& partitions = scrub.at("partitions");
+  const auto unverified = std::count_if(partitions.begin(), partitions.end(), [&](const Json& row) {
+    return row.at("verified_ms").is_null() || row.at("verified_ms") < start_ms;
+  });
+  if (unverified == 0) return kCliOk;
+  cli.err << fmt::format(
+      "warning: this scrub has not verified {} partitions, because they differ, are moving, or "
+      "have a replica that is unreachable or lags\n",
+      unverified);
+  return kCliIncomplete;
+}
+
+}  // namespace
+
+std::string size_text(const Json& bytes) {
+  if (bytes.is_null()) return "-";
+  double size = bytes.get<double>();
+  if (size < 1024) return fmt::format("{:.0f} B", size);
+  const char* unit = "KMGT";
+  while ((size /= 1024) >= 1024 && unit[1] != '\0') ++unit;
+  return fmt::format("{:.1f} {}iB", size, *unit);
+}
+
+int report_gaps(Cli& cli, const Json& response) {
+  auto warnings = response.value("warnings", std::vector<std::string>());
+  if (const Json missing = response.value("missing", Json::array()); !missing.empty())
+    warnings.push_back("these members did not respond, and are left out: " + plain_text(missing));
+  if (const Json late = response.value("unconfirmed", Json::array()); !late.empty())
+    warnings.push_back("these members have not confirmed the change yet: " + plain_text(late));
+  for (const std::string& warning : warnings) cli.err << "warning: " << printable(warning) << '\n';
+  return warnings.empty() ? kCliOk : kCliIncomplete;
+}
+
+void declare_activity_commands(CLI::App& app, Cli& cli) {
+  const auto options = std::make_shared<ActivityOptions>();
+  const auto add = [&](CLI::App& parent, const char* name, const char* description,
+                       int (*run)(Cli&, const ActivityOptions&)) {
+    return parent.add_subcommand(name, description)->callback([&cli, options, run] {
+      cli.action = [&cli, options, run] { return run(cli, *options); };
+    });
+  };
+  const auto with_limit = [&](CLI::App* command) {
+    command->add_option("--limit", options->limit, "Show at most this many rows")
+        ->check(CLI::Range(1, 100000))
+        ->capture_default_str();
+    return command;
+  };
+  const auto add_group = [&](const char* name, const char* description) {
+    return app.add_subcommand(name, description)->require_subcommand(1)->fallthrough();
+  };
+  add(app, "usage", "Show the key counts and sizes of all buckets and nodes", show_usage);
+  CLI::App* command =
+      with_limit(add(app, "slowlog", "Show the latest slow requests of all nodes", show_slow_log));
+  CLI::Option* reset =
+      command->add_flag("--reset", options->reset, "Empty this node's slow log instead");
+  command
+      ->add_option("--threshold-ms", options->threshold_ms,
+                   "Override this node's slow_request_ms until it restarts")
+      ->check(CLI::Range(0, 86'400'000))
+      ->needs(reset);
+  with_limit(
+      add(app, "hotkeys", "Show the most requested keys of the last few seconds", show_hot_keys));
+  with_limit(add(app, "bigkeys", "Find the largest keys that this node stores", show_largest_keys));
+
+  CLI::App* client = add_group("client", "List and close client connections");
+  add(*client, "list", "List the connections to this node", list_clients)
+      ->add_flag("--slow", options->slow,
+                 "List those of all nodes that had slow requests or do not read their responses");
+  add(*client, "close", "Close a connection to this node", close_client)
+      ->add_option("id", options->id, "ID of the connection")
+      ->required();
+
+  add(app, "drain", "Make this node report that it is not ready, and hand over its Redis keys",
+      drain_node)
+      ->add_flag("--cancel", options->cancel, "Make the node ready again");
+  add(app, "compact", "Compact this node's store, which frees the space of deleted data",
+      compact_node)
+      ->add_flag("--no-wait", options->no_wait, "Return once the compaction has started");
+
+  CLI::App* scrub = add_group("scrub", "Verify and repair replicas");
+  command =
+      add(*scrub, "start", "Compare all of this node's data with the other replicas", start_scrub);
+  command->add_flag("--no-wait", options->no_wait, "Return once the scrub has started");
+  command->add_option("--trust", options->trusted_node,
+                      "Resolve all differences in favor of this member");
+  declare_yes_flag(*command, options->yes);
+  add(*scrub, "status", "Show when this node's partitions were verified, and the differences",
+      show_scrub)
+      ->add_flag("--partitions", options->partitions, "List every partition");
+}
+
+}  // namespace vordb::server
