@@ -1,5 +1,5 @@
 // The vordb-cli command `dump`. It lists each bucket page by page and reads the keys of each page,
-// both from all reachable replicas.
+// both from all reachable replicas. If the listing shows that the replicas agree, one is read.
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -203,17 +203,23 @@ class Dumper final : RedisKeyReader {
     writer_->write_checkpoint(checkpoint_);
   }
 
-  // Settings never change, so such a bucket was deleted after the header was written.
+  // These settings never change, so such a bucket was deleted after the header was written.
   bool has_other_settings() {
     pb::Request request;
     request.mutable_get_bucket()->set_name(bucket());
     const pb::Response response = client_.call(request);
-    return !response.buckets().buckets().empty() &&
-           response.buckets().buckets(0).SerializeAsString() != config().SerializeAsString();
+    if (response.buckets().buckets().empty()) return false;
+    const pb::BucketConfig& now = response.buckets().buckets(0);
+    return now.type() != config().type() || now.replication_n() != config().replication_n() ||
+           (now.ttl_seconds() == 0) != (config().ttl_seconds() == 0);
   }
 
   // Returns false if the bucket has been deleted.
   bool dump_keys(const pb::KeysResponse& page) {
+    // With R = 1 and W = N, a read that does not ask for all replicas would fail without one.
+    reads_one_replica_ =
+        page.replicas_agree() &&
+        (config().read_quorum() > 1 || config().write_quorum() < config().replication_n());
     if (is_redis(config())) {
       is_bucket_deleted_ = false;
       totals().set_keys(totals().keys() + read({page.keys().begin(), page.keys().end()}));
@@ -223,7 +229,7 @@ class Dumper final : RedisKeyReader {
     std::vector<pb::Request> requests;
     for (const std::string& key : page.keys()) {
       requests.push_back(read_all_replicas(bucket(), key, has_sets ? kMaxFrameItems : 0));
-      requests.back().mutable_get()->set_r(client_.read_quorum(config()));
+      choose_replicas(*requests.back().mutable_get());
     }
     std::vector<size_t> large_sets;
     bool is_deleted = false;
@@ -239,6 +245,12 @@ class Dumper final : RedisKeyReader {
     return !is_deleted && std::all_of(large_sets.begin(), large_sets.end(), [&](size_t index) {
       return dump_large_set(requests[index]);
     });
+  }
+
+  template <typename Read>
+  void choose_replicas(Read& read) const {
+    read.set_all_replicas(!reads_one_replica_);
+    read.set_r(reads_one_replica_ ? 1 : client_.read_quorum(config()));
   }
 
   bool dump_large_set(pb::Request& request) {
@@ -291,8 +303,8 @@ class Dumper final : RedisKeyReader {
     for (const RedisCall& call : calls) {
       pb::RedisRequest& read =
           *requests.emplace_back(redis_request(bucket(), call)).mutable_redis();
-      read.set_all_replicas(true);
-      read.set_r(client_.read_quorum(config()));
+      choose_replicas(read);
+      read.set_any_replica(true);
     }
     client_.run(requests, [&](size_t index, const pb::Response& response) {
       if (response.error().code() == "NOT_FOUND") {
@@ -352,6 +364,7 @@ class Dumper final : RedisKeyReader {
   pb::DumpHeader header_;
   pb::DumpCheckpoint checkpoint_;   // the next page
   bool is_first_page_ = true;       // of the current bucket in this process
+  bool reads_one_replica_ = false;  // for the keys of the current page
   bool is_bucket_deleted_ = false;  // noticed by run()
   double fraction_ = 0;             // of the current bucket
 };
