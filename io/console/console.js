@@ -297,16 +297,25 @@ async function pollHandoffs() {
   show("handoffs", ...(rows.length > 0 ? [table(["Partition", "From", "To"], rows)] : []));
 }
 
+function usageCells(usage) {
+  if (!usage || usage.keys === null) return ["–", "–"];
+  return [usage.exact ? usage.keys.toLocaleString("en-US") : `≈ ${formatNumber(usage.keys)}`, formatBytes(usage.bytes)];
+}
+
 async function pollBuckets() {
+  const [buckets, usage] = await Promise.all([getJson("buckets"), getJson("admin/usage")]);
+  show("nodes-usage", usage.nodes.map((node) =>
+    `${node.node_id}: ${formatNumber(node.keys)} keys, ${formatBytes(node.disk_bytes)} on disk`).join(" · "));
   show("buckets", table(
-    ["Name", "Type", "N", "W", "R", "TTL"],
-    (await getJson("buckets")).map((bucket) => [
+    ["Name", "Type", "N", "W", "R", "TTL", "Keys", "Size per copy"],
+    buckets.map((bucket) => [
       link(bucket.name, () => (bucket.type === "redis" ? openRedisBucket : openBucket)(bucket)),
       TYPE_NAMES[bucket.type] ?? bucket.type,
       bucket.replication_n,
       bucket.write_quorum,
       bucket.read_quorum,
       bucket.ttl_seconds ? `${bucket.ttl_seconds} s` : "–",
+      ...usageCells(usage.buckets.find((row) => row.name === bucket.name)),
     ])));
 }
 

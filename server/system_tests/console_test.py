@@ -86,6 +86,8 @@ class ConsoleTest(SystemTest):
             text.startswith("all ") and 150 < float(text[4:-2].replace(",", "") or 0) < 250
             for text in self.texts("#charts li")))
         wait_until("every series has a value", lambda: not any("–" in t for t in self.texts("#charts li")))
+        self.expect("#nodes-usage", "node3: 200 keys")
+        self.expect("#buckets td", "200")
         self.check_node_failures(nodes)
 
         for number in range(100):
