@@ -28,10 +28,19 @@ ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.sta
 _ports = iter(random.sample(range(5100, 9900), 1000))
 
 
+def reserve(port):
+    """Keeps concurrent tests from choosing the port until this process exits."""
+    with socket.socket(socket.AF_UNIX) as lock, contextlib.suppress(OSError):
+        lock.bind(f"\0vordb-test-port-{port}")
+        lock.detach()
+        return True
+    return False
+
+
 def free_port():
     for port in _ports:
         with socket.socket() as probe:
-            if probe.connect_ex(("127.0.0.1", port)) != 0:
+            if probe.connect_ex(("127.0.0.1", port)) != 0 and reserve(port):
                 return port
     raise RuntimeError("no free port")
 
@@ -143,7 +152,10 @@ class Node:
                                        env=self.environment, cwd=self.test.directory)
 
     def wait_until_ready(self):
-        wait_until(f"{self.name} is ready", lambda: self.request("GET", "/readyz").status == 200)
+        try:
+            wait_until(f"{self.name} is ready", lambda: self.request("GET", "/readyz").status == 200)
+        except AssertionError as error:
+            self.test.fail(f"{error}:\n{(self.test.directory / f'{self.name}.log').read_text()[-4000:]}")
 
     def kill(self):
         self.process.kill()
