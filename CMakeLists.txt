@@ -109,6 +109,7 @@ if(BUILD_TESTING)
     RUNS core_test sim_test vordb-sim vordb-proofs vordb-request-cost)
 
   vordb_system_test(api_test)
+  vordb_system_test(operations_test)
   vordb_system_test(redis_test)
   vordb_system_test(redis_cluster_test)
   vordb_system_test(redis_limits_test)
