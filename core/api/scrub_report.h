@@ -13,7 +13,7 @@ namespace vordb {
 // A key whose replicas differ although they have merged the same writes.
 struct ScrubFinding {
   enum class State : uint8_t {
-    kRepaired,    // this node has replaced its copy
+    kRepaired,    // the deviating nodes have replaced their copies
     kDelegated,   // the deviating nodes can repair their copies, and are asked to
     kUnresolved,  // a repair could destroy a write, so an operator must choose the copy
   };

@@ -59,6 +59,8 @@ TaskStatus Dispatcher::run_key_task(KeyTask& task, TaskInput input) {
   if (std::holds_alternative<SweepTask>(task.action))
     return Sweeper(*this).sweep(task, input.read_result);
   if (std::holds_alternative<RepairTask>(task.action)) return scrubber().repair(task);
+  if (std::holds_alternative<RecountTask>(task.action))
+    return scrubber().recount(task, input.read_result);
   return collector().strip(task, input.read_result);
 }
 

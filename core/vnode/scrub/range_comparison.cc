@@ -6,6 +6,7 @@
 
 #include "core/base/fingerprint.h"
 #include "core/crdt/merge.h"
+#include "core/storage/record_keys.h"
 
 namespace vordb::vnode {
 namespace {
@@ -35,7 +36,8 @@ std::optional<Difference> collect_difference(uint64_t name, std::span<const Rang
     SharedEntry& entry = difference.copies.emplace_back();
     if (!copy.contents.contains(name)) continue;
     const auto sent = copy.wanted.find(name);
-    if (sent == copy.wanted.end() || content_hash(*sent->second.entry) != copy.contents.at(name))
+    if (sent == copy.wanted.end() ||
+        content_hash(sent->second.name, *sent->second.entry) != copy.contents.at(name))
       return std::nullopt;
     difference.name = sent->second.name;
     entry = sent->second.entry;
@@ -45,9 +47,19 @@ std::optional<Difference> collect_difference(uint64_t name, std::span<const Rang
 
 }  // namespace
 
-uint64_t content_hash(const crdt::Entry& entry) {
+uint64_t content_hash(std::string_view name, const crdt::Entry& entry) {
+  EntryName parsed;
+  const bool has_cutoff = parse_entry_name(name, &parsed) && parsed.subkey == crdt::kExpirySubkey;
   Fingerprint fingerprint;
-  for (const crdt::LiveDot& live : entry.live) add_fields(live, fingerprint);
+  for (const crdt::LiveDot& live : entry.live) {
+    if (!has_cutoff) {
+      add_fields(live, fingerprint);
+      continue;
+    }
+    crdt::LiveDot without_cutoff = live;
+    without_cutoff.payload.instance = {};
+    add_fields(without_cutoff, fingerprint);
+  }
   add_fields(entry.baseline, fingerprint);
   return fingerprint.digest().first | 1;  // 0 means absent
 }
@@ -63,7 +75,7 @@ uint64_t RangeCopy::hash() const {
 
 bool Difference::are_equal(size_t owner, size_t other) const {
   const SharedEntry &a = copies[owner], &b = copies[other];
-  return a && b ? a->live == b->live && a->baseline == b->baseline : a == b;
+  return a && b ? content_hash(name, *a) == content_hash(name, *b) : a == b;
 }
 
 std::optional<size_t> Difference::find_majority() const {

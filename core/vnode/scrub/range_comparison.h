@@ -14,6 +14,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "core/base/fields.h"
@@ -23,8 +24,9 @@
 
 namespace vordb::vnode {
 
-// Hashes an entry without its causal context, which each owner strips at a different time.
-uint64_t content_hash(const crdt::Entry& entry);
+// Hashes an entry without its causal context and its cutoff (R6), which each owner removes at a
+// different time. `name` is its entry_name().
+uint64_t content_hash(std::string_view name, const crdt::Entry& entry);
 
 struct NamedEntry {
   std::string name;  // an entry_name()

@@ -91,9 +91,11 @@ TEST_CASE("scrub: altered and missing records are repaired from the majority") {
     CHECK(harness.scrub_stats(1).repairs == 0);
     CHECK(harness.scrub_stats(2).repairs == 2);
     CHECK(harness.scrub_stats(3).repairs == 1);
-    REQUIRE(findings(harness, 3).size() == 1);
-    CHECK(findings(harness, 3)[0].key == "s");
-    CHECK(findings(harness, 3)[0].state == ScrubFinding::State::kRepaired);
+    CHECK(findings(harness, initiator).size() == 3);
+    for (const ScrubFinding& finding : findings(harness, initiator)) {
+      CHECK(finding.state == ScrubFinding::State::kRepaired);
+      CHECK(finding.nodes == std::vector<vordb::NodeNumber>{finding.key == "s" ? 3u : 2u});
+    }
     CHECK(is_verified(harness, initiator));
   }
 }

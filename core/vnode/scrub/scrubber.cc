@@ -9,7 +9,10 @@
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
+#include "core/types/redis/data/key_view.h"
+#include "core/types/redis/data/summary.h"
 #include "core/vnode/common/change_writer.h"
+#include "core/vnode/common/key_loader.h"
 #include "proto/peer.pb.h"
 #include "proto/storage.pb.h"
 
@@ -31,6 +34,36 @@ uint64_t spread(PlacementId id, NodeNumber node) {
   fingerprint.add(id.n);
   fingerprint.add(node);
   return fingerprint.digest().first;
+}
+
+// The entry name without the subkey.
+std::string_view key_prefix(const Record& record) {
+  const std::string_view raw = std::string_view(record.key).substr(kTablePrefixBytes);
+  EntryName name;
+  return parse_entry_name(raw, &name) ? raw.substr(0, raw.size() - name.subkey.size()) : raw;
+}
+
+std::vector<std::span<const Record>> split_by_key(std::span<const Record> records) {
+  std::vector<std::span<const Record>> keys;
+  for (size_t begin = 0, end = 1; end <= records.size(); ++end) {
+    if (end < records.size() && key_prefix(records[end]) == key_prefix(records[begin])) continue;
+    keys.push_back(records.subspan(begin, end - begin));
+    begin = end;
+  }
+  return keys;
+}
+
+// `state` has the first entries of a Redis key, and all of them if `has_end` is set.
+bool has_wrong_summary(KeyState& state, bool has_end) {
+  const SharedEntry stored = state.share(crdt::kSummarySubkey);
+  if (stored && !has_end) return false;
+  redis::Summary::recount(state).store_in(state);
+  return state.find(crdt::kSummarySubkey) != stored.get();
+}
+
+void count_member(RecountTask& recount, redis::Summary& summary) {
+  summary.add(recount.member.entries);
+  recount.member.entries.clear();
 }
 
 std::optional<RangeCopy> decode_copy(const pb::ScrubResponse& response) {
@@ -146,12 +179,16 @@ void Scrubber::read_range(ScrubTask task, ReadResult* read_result) {
   absl::Status status = result->status;
   RangeCopy copy{.hlc = vnode.time.last()};
   uint64_t bytes = 0;
-  for (const Record& record : result->records) {
-    status.Update(add_entry(record, task, copy));
-    bytes += record.key.size() + record.value.size();
+  for (const Record& record : result->records) bytes += record.key.size() + record.value.size();
+  std::vector<std::span<const Record>> keys = split_by_key(result->records);
+  if (result->more && keys.size() > 1) {  // only a key that fills a page is split between ranges
+    task.end = key_prefix(keys.back()[0]);
+    keys.pop_back();
+  } else if (result->more) {
+    task.end = result->records.back().key.substr(kTablePrefixBytes) + '\0';
   }
+  for (const std::span<const Record> records : keys) status.Update(add_key(records, task, copy));
   check_corruption(status);
-  if (result->more) task.end = result->records.back().key.substr(kTablePrefixBytes) + '\0';
   const bool is_valid = status.ok() && task.epoch == turn.configuration.epoch && can_scrub();
   if (task.initiator == 0) {
     charge(result->records.size() / 2 + bytes / kScrubBytesPerRecord);
@@ -163,27 +200,39 @@ void Scrubber::read_range(ScrubTask task, ReadResult* read_result) {
   }
 }
 
-// Omits the entries that each owner garbage-collects independently, and the summary of a Redis key,
-// which is not replicated.
-absl::Status Scrubber::add_entry(const Record& record, const ScrubTask& task, RangeCopy& copy) {
-  const std::string_view raw = std::string_view(record.key).substr(kTablePrefixBytes);
+// Adds the records of one key, except those that each owner garbage-collects independently. The
+// summary of a Redis key is not replicated, and is checked against the local entries instead.
+absl::Status Scrubber::add_key(std::span<const Record> records, const ScrubTask& task,
+                               RangeCopy& copy) {
+  const bool has_begin =
+      !task.begin.starts_with(key_prefix(records[0])) || task.begin == key_prefix(records[0]);
+  const Bucket* bucket = nullptr;
   EntryName name;
-  crdt::Entry entry;
-  crdt::EntryKind kind;
-  if (absl::Status decoded = decode_entry(record.key, record.value, &entry); !decoded.ok())
-    return decoded;
-  const bool has_name = parse_entry_name(raw, &name);
-  if (has_name && name.subkey == crdt::kSummarySubkey) return absl::OkStatus();
-  if (!has_name || !crdt::parse_kind(name.subkey, &kind))
-    return absl::DataLossError("corrupt entry record: invalid key");
-  const Bucket* bucket = turn.configuration.bucket(name.bucket);
-  if (!bucket || entry.live.empty() ||
-      types::data_type(*bucket).may_be_dropped(kind, entry, task.hlc))
-    return absl::OkStatus();
-  const uint64_t hash = entry_name_hash(raw);
-  copy.contents[hash] = content_hash(entry);
-  if (std::binary_search(task.wanted.begin(), task.wanted.end(), hash))
-    copy.wanted[hash] = {std::string(raw), std::make_shared<const crdt::Entry>(std::move(entry))};
+  KeyState state;
+  for (const Record& record : records) {
+    const std::string_view raw = std::string_view(record.key).substr(kTablePrefixBytes);
+    const auto entry = std::make_shared<crdt::Entry>();
+    if (absl::Status status = decode_entry(record.key, record.value, entry.get()); !status.ok())
+      return status;
+    crdt::EntryKind kind;
+    if (!parse_entry_name(raw, &name) ||
+        (name.subkey != crdt::kSummarySubkey && !crdt::parse_kind(name.subkey, &kind)))
+      return absl::DataLossError("corrupt entry record: invalid key");
+    bucket = turn.configuration.bucket(name.bucket);
+    if (!bucket) return absl::OkStatus();
+    if (bucket->is_redis() && has_begin) state.set(name.subkey, entry);
+    if (name.subkey == crdt::kSummarySubkey || entry->live.empty() ||
+        (types::data_type(*bucket).may_be_dropped(kind, *entry, task.hlc) &&
+         !(name.subkey == crdt::kExpirySubkey && has_begin &&
+           redis::KeyView(state, task.hlc.ms()).has_pending_expiry())))
+      continue;
+    const uint64_t hash = entry_name_hash(raw);
+    copy.contents[hash] = content_hash(raw, *entry);
+    if (std::binary_search(task.wanted.begin(), task.wanted.end(), hash))
+      copy.wanted[hash] = {std::string(raw), entry};
+  }
+  if (has_wrong_summary(state, /*has_end=*/!task.end.starts_with(key_prefix(records[0]))))
+    start_recount(name.bucket, name.key);
   return absl::OkStatus();
 }
 
@@ -271,6 +320,7 @@ void Scrubber::end_round() {
   turn.metrics.scrub.matched_entries += local.contents.size();
   if (range.end.empty()) return conclude();
   range = {.begin = std::string(range.end)};
+  recount_repaired_keys();
   if (state_.is_urgent()) compare_if_due();
 }
 
@@ -300,6 +350,7 @@ void Scrubber::resolve(const Difference& difference) {
                                difference.copies[*source]};
       vnode.tasks.start(std::move(task));
       repairs_locally = true;
+      if (crdt::is_redis(kind)) state_.repaired_keys_.emplace(name.bucket, name.key);
     }
   }
   if (!repairs_locally) vnode.watched_entries.erase(entry_name_hash(difference.name));
@@ -308,7 +359,6 @@ void Scrubber::resolve(const Difference& difference) {
   record_finding(name.bucket, name.key, state, std::move(deviating));
 }
 
-// The summary of a Redis key is left as it is: it was derived from the intact entry.
 TaskStatus Scrubber::repair(KeyTask& task) {
   const RepairTask& repair = std::get<RepairTask>(task.action);
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
@@ -333,11 +383,86 @@ TaskStatus Scrubber::repair(KeyTask& task) {
   return TaskStatus::kFinished;
 }
 
+// A key that continues in the next range waits, so that a large one is counted only once.
+void Scrubber::recount_repaired_keys() {
+  std::erase_if(state_.repaired_keys_, [&](const std::pair<BucketId, std::string>& key) {
+    if (state_.run_ && state_.run_->range.begin.starts_with(key_begin(key.first, key.second)))
+      return false;
+    start_recount(key.first, key.second);
+    return true;
+  });
+}
+
+void Scrubber::start_recount(BucketId bucket, std::string_view key) {
+  KeyTask task = KeyTask::of(bucket, key);
+  task.action = RecountTask{};
+  vnode.tasks.start(std::move(task));
+}
+
+// Reads all entries from the store, because the cache and the usual loads rely on the summary.
+TaskStatus Scrubber::recount(KeyTask& task, ReadResult* read_result) {
+  KeyLoader loader(*this);
+  for (std::string after;; after = task.load.last_subkey) {
+    if (!read_result)
+      loader.plan(task, {.range = types::LoadPlan::Range::kPage, .range_after = after});
+    if (loader.load(task, {std::exchange(read_result, nullptr)}) == LoadProgress::kWaiting)
+      return TaskStatus::kWaiting;
+    if (!is_loaded(task) || !can_scrub()) return TaskStatus::kFinished;
+    RecountTask& recount = std::get<RecountTask>(task.action);
+    redis::Summary summary = redis::Summary::stored_in(recount.header);
+    for (const KeyEntry& e : task.load.state.entries) {
+      if (e.subkey == crdt::kSummarySubkey) {
+        recount.stored_summary = e.entry;
+      } else if (redis::is_header(e.subkey)) {
+        recount.header.set(e.subkey, e.entry);
+      } else {
+        if (!recount.member.entries.empty() &&
+            redis::member_of(recount.member.entries[0].subkey) != redis::member_of(e.subkey))
+          count_member(recount, summary);
+        recount.member.set(e.subkey, e.entry);
+      }
+    }
+    if (!task.load.has_more) count_member(recount, summary);
+    summary.store_in(recount.header);
+    if (!task.load.has_more) break;
+  }
+  store_summary(task);
+  return TaskStatus::kFinished;
+}
+
+// Rewrites the whole header, which the cache may lack, and queues the key for garbage collection.
+void Scrubber::store_summary(KeyTask& task) {
+  const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  if (!bucket) return;
+  const RecountTask& recount = std::get<RecountTask>(task.action);
+  const SharedEntry &before = recount.stored_summary,
+                    after = recount.header.share(crdt::kSummarySubkey);
+  types::Edit edit;
+  edit.new_due_time = types::data_type(*bucket).key_due_time(recount.header);
+  if (before && after ? before->live != after->live : before != after) {
+    edit.changes.push_back({std::string(crdt::kSummarySubkey), before, after});
+    edit.changes.back().is_local = true;
+    for (const KeyEntry& e : recount.header.entries) {
+      if (e.subkey != crdt::kSummarySubkey)
+        edit.changes.push_back({e.subkey, e.entry, std::make_shared<const crdt::Entry>(*e.entry)});
+    }
+    ++turn.metrics.scrub.differences;
+    ++turn.metrics.scrub.repairs;
+    if (std::none_of(state_.findings_.begin(), state_.findings_.end(), [&](const ScrubFinding& f) {
+          return f.bucket == task.bucket && f.key == task.key;
+        }))
+      record_finding(task.bucket, task.key, ScrubFinding::State::kRepaired, {vnode.self.node});
+  }
+  ChangeWriter(*this).store(task, types::data_type(*bucket), edit);
+}
+
 void Scrubber::record_finding(BucketId bucket, std::string_view key, ScrubFinding::State state,
                               std::vector<NodeNumber> nodes) {
   std::vector<ScrubFinding>& findings = state_.findings_;
   key = key.substr(0, kMaxFindingKeyBytes);
-  const uint64_t time_ms = state_.run_->began_at.ms();
+  // Outside a run, the findings of one second share a log message.
+  const uint64_t time_ms =
+      state_.run_ ? state_.run_->began_at.ms() : vnode.time.last().ms() / 1000 * 1000;
   const auto of_run = [&](const ScrubFinding& finding) { return finding.time_ms == time_ms; };
   if (std::none_of(findings.begin(), findings.end(), of_run)) {
     turn.env.telemetry.log(
@@ -361,11 +486,21 @@ void Scrubber::record_finding(BucketId bucket, std::string_view key, ScrubFindin
   findings.push_back({bucket, std::string(key), state, std::move(nodes), time_ms});
 }
 
+// Called when a scrub has not found these differences again.
+void Scrubber::retire_findings(uint64_t except_time_ms) {
+  for (ScrubFinding& finding : state_.findings_) {
+    if (finding.state == ScrubFinding::State::kDelegated && finding.time_ms != except_time_ms)
+      finding.state = ScrubFinding::State::kRepaired;
+  }
+  std::erase_if(state_.findings_, [&](const ScrubFinding& finding) {
+    return finding.state == ScrubFinding::State::kUnresolved && finding.time_ms != except_time_ms;
+  });
+}
+
 void Scrubber::conclude() {
   const Box<ScrubState::Run> run = std::exchange(state_.run_, {});
-  std::erase_if(state_.findings_, [&](const ScrubFinding& finding) {
-    return finding.state != ScrubFinding::State::kRepaired && finding.time_ms != run->began_at.ms();
-  });
+  recount_repaired_keys();
+  retire_findings(/*except_time_ms=*/run->began_at.ms());
   std::vector<NodeNumber> to(run->wrong_nodes.begin(), run->wrong_nodes.end());
   if (!run->has_left_difference) {
     record_verification(run->began_at);
@@ -382,15 +517,14 @@ void Scrubber::conclude() {
 }
 
 void Scrubber::record_verification(Hlc began_at) {
-  std::erase_if(state_.findings_, [](const ScrubFinding& finding) {
-    return finding.state != ScrubFinding::State::kRepaired;
-  });
+  retire_findings(/*except_time_ms=*/0);
   if (began_at.ms() > vnode.status.verified_ms) mutable_status().verified_ms = began_at.ms();
 }
 
 void Scrubber::abandon() {
   ++turn.metrics.scrub.abandoned;
   state_.run_ = {};
+  recount_repaired_keys();
   state_.due_us_ = turn.env.clock.monotonic_us() + std::min(interval_us(), kAbandonedScrubRetryUs);
   vnode.watched_entries.clear();
 }

@@ -13,7 +13,10 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "core/api/scrub_report.h"
@@ -71,9 +74,11 @@ class ScrubState {
   uint64_t due_us_ = 0;  // the start of the next periodic scrub; 0: not scheduled yet
   Box<Run> run_;
   std::vector<ScrubFinding> findings_;  // the latest ones, oldest first
+  // The Redis keys of the current range that this owner has repaired.
+  std::set<std::pair<BucketId, std::string>> repaired_keys_;
   ParkedTasks<ScrubTask> tasks_;
 
-  VORDB_FIELDS(ScrubState, due_us_, run_, findings_, tasks_)
+  VORDB_FIELDS(ScrubState, due_us_, run_, findings_, repaired_keys_, tasks_)
 };
 
 class Scrubber : Component {
@@ -94,6 +99,8 @@ class Scrubber : Component {
   void resume(OpId op, ReadResult& result) { read_range(state_.tasks_.unpark(op), &result); }
   // Runs a RepairTask.
   TaskStatus repair(KeyTask& task);
+  // Runs a RecountTask.
+  TaskStatus recount(KeyTask& task, ReadResult* read_result);
 
  private:
   // The values of pb::ScrubResponse::verdict and pb::ScrubRequest::conclusion.
@@ -104,13 +111,17 @@ class Scrubber : Component {
   uint64_t interval_us() const { return turn.options.scrub_interval_ms * 1000; }
   void charge(uint64_t records);
   void read_range(ScrubTask task, ReadResult* read_result);
-  absl::Status add_entry(const Record& record, const ScrubTask& task, RangeCopy& copy);
+  absl::Status add_key(std::span<const Record> records, const ScrubTask& task, RangeCopy& copy);
+  void start_recount(BucketId bucket, std::string_view key);
+  void recount_repaired_keys();
+  void store_summary(KeyTask& task);
   void send_requests(const ScrubTask& task, RangeCopy&& copy);
   void respond(const ScrubTask& task, Verdict verdict, const RangeCopy& copy = {});
   void end_round();
   void resolve(const Difference& difference);
   void record_finding(BucketId bucket, std::string_view key, ScrubFinding::State state,
                       std::vector<NodeNumber> nodes);
+  void retire_findings(uint64_t except_time_ms);
   void conclude();
   void record_verification(Hlc began_at);
   void abandon();

@@ -133,6 +133,14 @@ struct RepairTask {
   VORDB_FIELDS(RepairTask, subkey, before, after)
 };
 
+// Computes the summary of a Redis key (R7) from its entries, page by page, and stores it.
+struct RecountTask {
+  SharedEntry stored_summary;
+  KeyState header;  // with the summary of the members so far
+  KeyState member;  // the entries of the last member, which may continue on the next page
+  VORDB_FIELDS(RecountTask, stored_summary, header, member)
+};
+
 // Tasks on the same key are serialized.
 struct KeyTask {
   // Returns a task with the key and its hash set. The caller sets `action`.
@@ -149,7 +157,7 @@ struct KeyTask {
   BucketId bucket = 0;
   uint64_t hash = 0;
   std::string key;
-  std::variant<MutateTask, MergeTask, SweepTask, StripTask, RepairTask> action;
+  std::variant<MutateTask, MergeTask, SweepTask, StripTask, RepairTask, RecountTask> action;
   KeyLoadState load;
   VORDB_FIELDS(KeyTask, bucket, hash, key, action, load)
 };

@@ -93,6 +93,8 @@ class KeyView {
   // on a view from at_stable_time(). The caller must check that no older entry can still arrive.
   bool can_drop_string() const;
   bool can_drop_expiry() const;
+  // Whether the expiry entry is in effect and has not passed, so that no owner may drop it.
+  bool has_pending_expiry() const { return expiry_.is_open && !has_passed(expiry_.expires_at_ms); }
   bool can_clear_cutoff() const;
   // Whether the expiry entry has no data left, but would still apply to a new instance. It must be
   // deleted by a mutation before it can be dropped (R5). Call this on the same view.
