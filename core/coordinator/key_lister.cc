@@ -87,6 +87,7 @@ void KeyLister::list_keys(AdmittedRequest&& request) {
   // SCAN has no option for this, so it follows the database's consistency level.
   listing.wants_all_replicas =
       request.all_replicas || (bucket->is_redis() && bucket->config.read_quorum > 1);
+  listing.needs_quorum_only = !request.all_replicas;
   listing.needs_home = needs_home(request) && !listing.wants_all_replicas;
   listing.min_responses = request.r == 0 ? bucket->config.read_quorum : uint8_t(request.r);
   listing.limit = request.limit == 0 ? kDefaultPage : request.limit;
@@ -218,8 +219,10 @@ bool KeyLister::try_complete_part(OpId op) {
     if ((sets.bit(node) & sets.owners & sets.members) == 0 || has_node(part.responders, node) ||
         has_node(listing.missing_nodes, node))
       continue;
-    if (part.attempts <= kMaxAttempts && !turn.peers.is_suspected(node) &&
-        !has_node(part.failed_nodes, node))
+    const bool is_awaited = listing.needs_quorum_only
+                                ? part.attempts == 1 && !turn.peers.is_offline(node)
+                                : part.attempts <= kMaxAttempts;
+    if (is_awaited && !turn.peers.is_suspected(node) && !has_node(part.failed_nodes, node))
       return false;
     missing.push_back(node);
   }

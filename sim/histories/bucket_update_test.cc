@@ -161,4 +161,18 @@ TEST_CASE("bucket update: default buckets and unused Redis databases can be chan
   }
 }
 
+TEST_CASE("bucket update: a SCAN with a quorum waits only briefly for a silent replica") {
+  Cluster cluster(1, 1);
+  REQUIRE(!cluster.update({"redis-0", 2, 2}));
+  cluster.run_for(10'000);
+  cluster.isolate(2);
+  ClientRequest scan;
+  scan.operation = Operation::kRedisScan;
+  scan.bucket = "redis-0";
+  const uint64_t start_ms = cluster.now_ms();
+  CHECK(cluster.run(0, scan) == Reply::kKeys);
+  // A rolling restart can take two replicas away during one request.
+  CHECK(cluster.now_ms() - start_ms < cluster.options.read_quorum_timeout_ms / 3);
+}
+
 }  // namespace vordb::sim::bucket_update_test

@@ -158,17 +158,18 @@ struct ListingState {
   std::vector<std::string> keys;  // the keys collected for the reply
   uint64_t key_bytes = 0;         // their total size
   uint64_t skipped_keys = 0;      // the deleted and expired keys that the owners have scanned
-  // Whether each partition is listed on all reachable owners instead of one. The four fields that
+  // Whether each partition is listed on all reachable owners instead of one. The five fields that
   // follow apply only in this case.
   bool wants_all_replicas = false;
-  bool replicas_agree = true;  // see ClientReply
-  uint8_t min_responses = 1;   // the number of owners that must respond for each partition
+  bool needs_quorum_only = false;  // the other owners are awaited only briefly
+  bool replicas_agree = true;      // see ClientReply
+  uint8_t min_responses = 1;       // the number of owners that must respond for each partition
   std::vector<NodeNumber> missing_nodes;  // unreachable owners, which are not waited for again
   uint32_t max_parts = 1;   // the number of partitions that may be queried concurrently
   bool needs_home = false;  // whether each partition is listed on its home (H1)
   VORDB_FIELDS(ListingState, bucket, replication_n, limit, parts, next_partition, keys, key_bytes,
-               skipped_keys, wants_all_replicas, replicas_agree, min_responses, missing_nodes,
-               max_parts, needs_home)
+               skipped_keys, wants_all_replicas, needs_quorum_only, replicas_agree, min_responses,
+               missing_nodes, max_parts, needs_home)
 };
 
 // The state of the query for one partition of a key listing.
