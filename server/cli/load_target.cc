@@ -22,6 +22,9 @@
 namespace vordb::server {
 namespace {
 
+// The clocks of this host and of the dumped cluster may differ by this much.
+constexpr uint64_t kClockToleranceMs = 10'000;
+
 using google::protobuf::util::MessageDifferencer;
 
 // A replica deletes only what it has received, so keys can survive a pass of deletions.
@@ -140,12 +143,23 @@ void LoadTarget::check_permissions(const pb::BucketConfig& bucket) const {
   }
 }
 
+// Keys that were written before the bucket's TTL was lowered outlive that TTL.
+void LoadTarget::extend_ttl(const BucketLoad& load) {
+  const uint64_t now_ms = io::SystemClock().wall_ms();
+  const int64_t ttl = load.config.ttl_seconds();
+  if (!options_.use_bucket_ttl && ttl != 0 && !retained_bucket(load.config) &&
+      load.records.last_expiry_ms > now_ms + uint64_t(ttl) * 1000 + kClockToleranceMs)
+    extended_ttls_[load.config.name()] = int64_t((load.records.last_expiry_ms - now_ms) / 1000 + 1);
+}
+
 void LoadTarget::check_ttl(const BucketLoad& load) const {
-  const int64_t ttl = effective_config(load.config).ttl_seconds();
-  if (options_.use_bucket_ttl || is_redis(load.config) ||
-      (ttl != 0 && ttl == load.config.ttl_seconds()))
-    return;
-  const uint64_t last_possible_ms = io::SystemClock().wall_ms() + uint64_t(ttl) * 1000;
+  if (options_.use_bucket_ttl || is_redis(load.config)) return;
+  const auto extended = extended_ttls_.find(load.config.name());
+  const int64_t ttl = extended != extended_ttls_.end()
+                          ? extended->second
+                          : effective_config(load.config).ttl_seconds();
+  const uint64_t last_possible_ms =
+      ttl == 0 ? 0 : io::SystemClock().wall_ms() + uint64_t(ttl) * 1000 + kClockToleranceMs;
   std::string problem;
   if (ttl != 0 && load.records.has_permanent_keys) {
     problem =
@@ -185,7 +199,10 @@ void LoadTarget::check_buckets(const std::vector<BucketLoad>& loads, const std::
   if (!problems.empty())
     throw CommandError(kCliRejected, "CONFLICT", fmt::format("{}", fmt::join(problems, "; ")),
                        remedy);
-  for (const BucketLoad& load : loads) check_ttl(load);
+  for (const BucketLoad& load : loads) {
+    extend_ttl(load);
+    check_ttl(load);
+  }
   if (!loads.empty() && client_.initial_buckets().disk_full())
     throw CommandError(kCliRejected, "DISK_FULL",
                        "the node has less free disk space than min_free_mb",
@@ -340,6 +357,13 @@ void LoadTarget::recreate_bucket(const pb::BucketConfig& bucket) {
     if (client_.unknown_outcomes() != unknown_before) client_.wait_for_requests_in_flight();
   }
   pb::BucketConfig& config = *request.mutable_create_bucket()->mutable_config() = bucket;
+  if (const auto extended = extended_ttls_.find(bucket.name()); extended != extended_ttls_.end()) {
+    config.set_ttl_seconds(extended->second);
+    progress_.warn(fmt::format(
+        "the bucket {0} gets a TTL of {1} s, because some keys outlive its TTL of {2} s; after the "
+        "load, run `vordb-cli bucket update {0} --ttl {2}`",
+        bucket.name(), extended->second, bucket.ttl_seconds()));
+  }
   // The node's default TTL would apply otherwise.
   if (!config.has_ttl_seconds() && !options_.use_bucket_ttl) config.set_ttl_seconds(0);
   request.mutable_create_bucket()->set_replace(is_atomic);

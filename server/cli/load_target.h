@@ -72,6 +72,7 @@ class LoadTarget {
   void check_permissions(const pb::BucketConfig& bucket) const;
   std::string check_bucket(const pb::BucketConfig& bucket);
   void check_other_sites(const std::vector<BucketLoad>& loads, const pb::BucketConfig& probed);
+  void extend_ttl(const BucketLoad& load);
   void check_replicas(const std::vector<BucketLoad>& loads);
   void check_space(const std::vector<BucketLoad>& loads);
   bool is_empty(const pb::BucketConfig& bucket);
@@ -84,7 +85,8 @@ class LoadTarget {
   TransferProgress& progress_;
   LoadOptions options_;
   std::map<std::string, pb::BucketConfig> existing_;
-  std::vector<std::string> deletions_;  // that have begun, such as "the user shop"
+  std::map<std::string, int64_t> extended_ttls_;  // in seconds, for the buckets to be created
+  std::vector<std::string> deletions_;            // that have begun, such as "the user shop"
 };
 
 }  // namespace vordb::server
