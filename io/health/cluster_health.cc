@@ -268,6 +268,7 @@ class HealthEvaluator {
     if (report.is_draining() && report.is_serving()) {
       warn("members", name, name + " is draining, and reports that it is not ready.",
            "Restart it, or run `vordb-cli drain --cancel` on it.");
+      if (name != health_.node_id) block_restart();
     }
   }
 
