@@ -6,6 +6,8 @@
 #include <tuple>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "core/base/fingerprint.h"
 #include "core/types/redis/data/key_layout.h"
 #include "io/net/steady_time.h"
 
@@ -124,9 +126,16 @@ void NodeActivity::record_key_request(const ClientRequest& request, uint64_t wei
   if (!row.is_key_op) return;
   std::string_view key = request.key;
   if (is_redis(request.operation)) key.remove_prefix(std::min(key.size(), redis::kKeyPrefixBytes));
+  // The hash keeps long keys with a common prefix apart.
+  std::string name(key.substr(0, kMaxReportedKeyBytes));
+  if (key.size() > kMaxReportedKeyBytes) {
+    const std::string suffix =
+        absl::StrCat("...", absl::Hex(digest_of_fields(std::string(key)).first));
+    name.replace(name.size() - suffix.size(), suffix.size(), suffix);
+  }
   const std::lock_guard lock(hot_keys_mutex_);
   hot_keys_.add(request.bucket.empty() ? row_of(row.type).default_bucket : request.bucket,
-                std::string(key.substr(0, kMaxReportedKeyBytes)), row.is_mutation, weight, now_us);
+                std::move(name), row.is_mutation, weight, now_us);
 }
 
 void NodeActivity::add_to(pb::NodeReport& report) {

@@ -11,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "server/cli/cli.h"
 #include "server/cli/cli_json.h"
 #include "server/cli/command_error.h"
@@ -43,16 +44,18 @@ struct Column {
   std::string (*format)(const Json&) = plain_text;
 };
 
-void print_rows(Cli& cli, const Json& rows, const std::vector<Column>& columns,
-                size_t limit = SIZE_MAX) {
+void print_rows(Cli& cli, const Json& rows, const std::vector<Column>& columns) {
   std::vector<std::string> titles;
   titles.reserve(columns.size());
   for (const Column& column : columns) titles.emplace_back(column.title);
   TextTable table(titles);
-  for (size_t i = 0; i < std::min(limit, rows.size()); ++i) {
+  for (size_t i = 0; i < rows.size(); ++i) {
     std::vector<std::string> cells;
     cells.reserve(columns.size());
-    for (const Column& column : columns) cells.push_back(column.format(rows[i].at(column.field)));
+    Json row = rows[i];
+    if (std::string key; absl::Base64Unescape(row.value("key_base64", ""), &key) && !key.empty())
+      row["key"] = absl::CHexEscape(key);
+    for (const Column& column : columns) cells.push_back(column.format(row.at(column.field)));
     table.add(std::move(cells));
   }
   cli.out << table.to_string();
@@ -62,6 +65,12 @@ Json query(Cli& cli, const char* target) {
   Json json;
   exit_on_failure(cli_http_call(cli, "GET", target, "", cli.timeout_ms, &json));
   return json;
+}
+
+Json truncated(Json response, const char* field, size_t limit) {
+  Json& rows = response.at(field);
+  while (rows.size() > limit) rows.erase(rows.size() - 1);
+  return response;
 }
 
 Json send_command(Cli& cli, const char* target, const Json& body = Json::object()) {
@@ -131,7 +140,7 @@ int show_slow_log(Cli& cli, const ActivityOptions& options) {
     if (options.threshold_ms >= 0) body["threshold_ms"] = options.threshold_ms;
     return print_ok(cli, send_command(cli, "/admin/reset-slowlog", body));
   }
-  const Json log = query(cli, "/admin/slowlog");
+  const Json log = truncated(query(cli, "/admin/slowlog"), "requests", options.limit);
   return print_result(cli, log, [&] {
     if (log.at("requests").empty()) {
       cli.out << "no request has taken " << log.at("threshold_ms") << " ms or longer\n";
@@ -150,38 +159,36 @@ int show_slow_log(Cli& cli, const ActivityOptions& options) {
                 {"key", "key", key_text},
                 {">client", "client_id"},
                 {"address", "address"},
-                {"user", "user"}},
-               options.limit);
+                {"user", "user"}});
   });
 }
 
 int show_hot_keys(Cli& cli, const ActivityOptions& options) {
-  const Json hot = query(cli, "/admin/hot-keys");
+  const Json hot = truncated(query(cli, "/admin/hot-keys"), "keys", options.limit);
   return print_result(cli, hot, [&] {
     print_rows(cli, hot.at("keys"),
                {{"bucket", "bucket"},
                 {"key", "key", key_text},
                 {">requests/s", "requests_per_s"},
                 {">writes/s", "writes_per_s"},
-                {"through nodes", "nodes"}},
-               options.limit);
+                {"through nodes", "nodes"}});
   });
 }
 
 int show_largest_keys(Cli& cli, const ActivityOptions& options) {
   send_command(cli, "/admin/find-largest-keys");
-  const Json largest = await_job(cli, "/admin/largest-keys", [](const Json& json) {
+  const Json found = await_job(cli, "/admin/largest-keys", [](const Json& json) {
     return json.at("running").get<bool>()
                ? fmt::format("searching: {:.0f}%", 100 * json.at("progress").get<double>())
                : "";
   });
+  const Json largest = truncated(found, "keys", options.limit);
   return print_result(cli, largest, [&] {
     print_rows(cli, largest.at("keys"),
                {{"bucket", "bucket"},
                 {"key", "key", key_text},
                 {">size", "bytes", size_text},
-                {">entries", "entries"}},
-               options.limit);
+                {">entries", "entries"}});
   });
 }
 
@@ -237,7 +244,8 @@ size_t count_rows(const Json& rows, const char* field, const Json& value) {
                               [&](const Json& row) { return row.at(field) == value; }));
 }
 
-void print_scrub(Cli& cli, const Json& scrub, bool lists_partitions) {
+// Counts only the verifications from `since_ms` on.
+void print_scrub(Cli& cli, const Json& scrub, bool lists_partitions, const Json& since_ms = 0) {
   const Json& partitions = scrub.at("partitions");
   if (partitions.empty()) {
     cli.out << "this node has no partition with other replicas\n";
@@ -251,12 +259,14 @@ void print_scrub(Cli& cli, const Json& scrub, bool lists_partitions) {
                 {"running", "running"}});
   }
   Json oldest;
+  size_t verified_count = 0;
   for (const Json& partition : partitions) {
     const Json& verified = partition.at("verified_ms");
-    if (!verified.is_null() && (oldest.is_null() || verified < oldest)) oldest = verified;
+    if (verified.is_null() || verified < since_ms) continue;
+    ++verified_count;
+    if (oldest.is_null() || verified < oldest) oldest = verified;
   }
-  cli.out << fmt::format("{} of {} partitions verified{}; {} being scrubbed\n",
-                         partitions.size() - count_rows(partitions, "verified_ms", nullptr),
+  cli.out << fmt::format("{} of {} partitions verified{}; {} being scrubbed\n", verified_count,
                          partitions.size(),
                          oldest.is_null() ? "" : ", the oldest at " + utc_text(oldest) + " UTC",
                          count_rows(partitions, "running", true));
@@ -271,8 +281,7 @@ void print_scrub(Cli& cli, const Json& scrub, bool lists_partitions) {
               {"state", "state"}});
   if (count_rows(scrub.at("differences"), "state", "unresolved") == 0) return;
   cli.out << "\nThe unresolved keys were not repaired, because that could destroy a write. Choose "
-             "the node whose "
-             "copies to keep, and run:\n  vordb-cli scrub start --trust NODE\n";
+             "the node whose copies to keep, and run:\n  vordb-cli scrub start --trust NODE\n";
 }
 
 int show_scrub(Cli& cli, const ActivityOptions& options) {
@@ -292,6 +301,13 @@ int start_scrub(Cli& cli, const ActivityOptions& options) {
   const Json start_ms = query(cli, "/admin/scrub").at("time_ms");
   const Json started = send_command(cli, "/admin/full-sync", body);
   if (options.no_wait) return print_ok(cli, started);
+  const Json members = query(cli, "/admin/members");
+  for (const Json& member : members.at("members")) {
+    if (!member.value("connected", true)) {
+      cli.err << fmt::format("warning: {} is unreachable, so its partitions cannot be verified\n",
+                             printable(plain_text(member.at("node_id"))));
+    }
+  }
   auto repair_deadline = std::chrono::steady_clock::now() + kRepairTimeout;
   const Json scrub = await_job(cli, "/admin/scrub", [&](const Json& json) -> std::string {
     const auto now = std::chrono::steady_clock::now();
@@ -303,7 +319,7 @@ int start_scrub(Cli& cli, const ActivityOptions& options) {
                ? "waiting for other nodes to repair their copies"
                : "";
   });
-  print_result(cli, scrub, [&] { print_scrub(cli, scrub, false); });
+  print_result(cli, scrub, [&] { print_scrub(cli, scrub, false, start_ms); });
   const Json& partitions = scrub.at("partitions");
   const auto unverified = std::count_if(partitions.begin(), partitions.end(), [&](const Json& row) {
     return row.at("verified_ms").is_null() || row.at("verified_ms") < start_ms;

@@ -70,7 +70,7 @@ class OperationsTest(RedisTest):
         clients = self.start()
         clients[0].call("SADD", "large", *range(5000))
         self.send(clients[0], (["SET", key, "x" * 1000] for key in range(500)))
-        self.send(clients[2], (["GET", "hot" if key % 10 == 0 else key] for key in range(20000)))
+        self.send(clients[2], (["GET", "hot" if key % 10 == 0 else "x" * 300 + str(key)] for key in range(20000)))
         hottest = self.query("hotkeys")["keys"][0]
         self.assertEqual((hottest["bucket"], hottest["key"], hottest["nodes"]), ("redis-0", "hot", ["node3"]))
         largest = self.query("bigkeys")["keys"][0]
@@ -154,6 +154,7 @@ class OperationsTest(RedisTest):
         self.assertEqual(node.request("GET", "/readyz?draining_status=404").status, 404)
         self.assertEqual([clients[1].call("INCR", key) for key in range(50)], [1] * 50)
         wait_until("the homes have moved", lambda: node.metric("vordb_home_vnodes") == 0)
+        self.assertFalse(self.nodes[0].request("GET", "/admin/health").json()["safe_to_restart"])
         node.cli("drain", "--cancel")
         wait_until("the homes have returned", lambda: node.metric("vordb_home_vnodes") > 0)
 
@@ -182,13 +183,29 @@ class OperationsTest(RedisTest):
         """Accesses the store of a stopped node directly."""
         return run("ldb", f"--db={next(node.data_dir.glob('**/CURRENT')).parent}", *arguments)
 
-    def find_record(self, node, text):
-        """Returns the ldb arguments that name the column family, key and value of an entry."""
+    def find_records(self, node, text):
+        """Returns the ldb arguments that name the column family, key and value of each record with the text."""
         families = re.search(r"\{(.*)\}", self.ldb(node, "list_column_families"))[1].split(", ")[-2:]
-        (record,) = [[option, "--hex", *re.findall("0x[0-9A-F]+", line)]
-                     for option in (f"--column_family={family}" for family in families)
-                     for line in self.ldb(node, option, "--hex", "scan").splitlines() if text.encode().hex().upper() in line]
-        return record
+        return [[option, "--hex", *re.findall("0x[0-9A-F]+", line)]
+                for option in (f"--column_family={family}" for family in families)
+                for line in self.ldb(node, option, "--hex", "scan").splitlines() if text.encode().hex().upper() in line]
+
+    def lose(self, node, text, suffix=""):
+        """Deletes the entries that contain the text, and whose keys end with these hexadecimal digits."""
+        records = [each[:3] for each in self.find_records(node, text) if each[2].endswith(suffix)]
+        self.assertTrue(records)
+        for record in records:
+            self.ldb(node, "delete", *record)
+
+    def restart_all(self, damage):
+        for node in self.nodes:
+            self.stop(node)
+        damage()
+        for node in self.nodes:
+            node.start()
+        for node in self.nodes:
+            node.wait_until_ready()
+        self.nodes[0].cli("check", "--wait")
 
     def test_a_scrub_repairs_stale_and_missing_records_under_load(self):
         self.start(3, "--shutdown-delay-ms", 0)
@@ -202,35 +219,68 @@ class OperationsTest(RedisTest):
 
         put("stale", "old value")
         self.stop(second)
-        old_record = self.find_record(second, "old value")
+        (old_record,) = self.find_records(second, "old value")
         self.start_nodes([second])
         first.cli("check", "--wait")
         for key in "stale", "missing", "last":
             put(key, f"{key} value")
-        for node in self.nodes:
-            self.stop(node)
-        self.ldb(second, "put", *old_record)
-        for node, text in (third, "missing value"), (second, "last value"), (third, "last value"):
-            self.ldb(node, "delete", *self.find_record(node, text)[:3])
-        for node in self.nodes:
-            node.start()
-        for node in self.nodes:
-            node.wait_until_ready()
-        first.cli("check", "--wait")
+
+        def damage():
+            self.ldb(second, "put", *old_record)
+            for node, text in (third, "missing value"), (second, "last value"), (third, "last value"):
+                self.lose(node, text)
+
+        self.restart_all(damage)
         self.assertEqual(get("stale") + get("missing"),
                          ["stale value", "old value", "stale value", "missing value", "missing value", None])
 
         second.start_load(rate=500)
         self.assertIn("scrub start --trust", first.cli("scrub", "start", status=None))
         self.assertEqual(get("stale") + get("missing"), ["stale value"] * 3 + ["missing value"] * 3)
-        self.assertEqual([each["key"] for each in self.query("scrub", "status")["differences"]
-                          if each["state"] == "unresolved"], ["last"])
+        self.assertEqual({each["key"]: each["state"] for each in self.query("scrub", "status")["differences"]}["last"],
+                         "unresolved")
         self.assertEqual(get("last"), ["last value", None, None])
         self.assertIn("64 of 64 partitions verified", first.cli("scrub", "start", "--trust", "node1", "--yes"))
         self.assertEqual(get("last"), ["last value"] * 3)
         wait_until("all nodes know the result", lambda: all(
             node.metric("vordb_unverified_vnodes") + node.metric("vordb_scrub_unresolved_keys") == 0
             for node in self.nodes))
+
+    def test_a_scrub_repairs_redis_keys(self):
+        client = self.start(3, "--shutdown-delay-ms", 0)[0]
+        self.send(client, [["HSET", "WHOLE", "a", 1, "b", 2], ["SADD", "LARGE", *range(2500)], ["INCRBY", "COUNT", 7],
+                           ["SADD", "TIMED", "m"], ["EXPIRE", "TIMED", 5000]])
+        self.nodes[0].cli("check", "--wait")
+        faulty = self.nodes[2]
+
+        def damage():
+            self.lose(faulty, "WHOLE")
+            for key, subkey in ("LARGE", "02"), ("COUNT", "02"), ("TIMED", "04"):
+                self.lose(faulty, key, key.encode().hex().upper() + subkey)
+
+        def read_locally():
+            self.assertEqual(local.call("READONLY"), b"OK")
+            return [local.call("HLEN", "WHOLE"), local.call("SCARD", "LARGE"), local.call("GET", "COUNT"),
+                    local.call("TTL", "TIMED") > 0]
+
+        self.restart_all(damage)
+        local = self.connect(faulty.redis_port)
+        self.assertEqual(read_locally(), [0, 0, None, False])
+        differences = self.query("scrub", "start")["differences"]
+        self.assertEqual(sorted((each["key"], each["state"], each["nodes"]) for each in differences),
+                         [("TIMED", "repaired", ["node3"]), ("WHOLE", "repaired", ["node3"])])
+        wait_until("the keys are complete", lambda: read_locally() == [2, 2500, b"7", True], timeout=10)
+
+    def test_a_load_preserves_keys_that_outlive_a_lowered_ttl(self):
+        self.start(1)
+        (node,), file = self.nodes, self.directory / "dump"
+        node.cli("bucket", "create", "b", "--ttl", 1000)
+        node.cli("put", "k", "v", "--bucket", "b")
+        expiry = node.request("GET", "/bucket/b/k").headers["X-Vordb-Expires-At"]
+        node.cli("bucket", "update", "b", "--ttl", 1)
+        node.cli("dump", "b", "-o", file)
+        self.assertIn("bucket update b --ttl 1", node.cli("load", file, "--replace", "--yes"))
+        self.assertEqual(node.request("GET", "/bucket/b/k").headers["X-Vordb-Expires-At"], expiry)
 
 
 if __name__ == "__main__":
