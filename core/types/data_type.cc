@@ -51,7 +51,8 @@ std::optional<Hlc> DataType::due_time(std::string_view, const crdt::Entry&) cons
 bool DataType::can_drop(const crdt::Entry&, const Stability&) const { return false; }
 
 // can_drop() does not apply to a meta entry, which holds the expiration time of a collection.
-bool DataType::may_be_dropped(crdt::EntryKind kind, const crdt::Entry& entry, Hlc time) const {
+bool DataType::may_be_dropped(crdt::EntryKind kind, const crdt::Entry& entry, const KeyState&,
+                              Hlc time) const {
   return kind != crdt::EntryKind::kMeta && can_drop(entry, {.local = time, .global = time});
 }
 

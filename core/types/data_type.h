@@ -195,7 +195,9 @@ class DataType {
   // Whether an entry that is due can be deleted without allowing older data to return.
   virtual bool can_drop(const crdt::Entry& entry, const Stability& stability) const;
   // Whether another owner may have deleted or changed the entry by `time` without a mutation.
-  virtual bool may_be_dropped(crdt::EntryKind kind, const crdt::Entry& entry, Hlc time) const;
+  // For Layout::kHeaderAndMembers, `key` has the key's entries up to this one, or else none.
+  virtual bool may_be_dropped(crdt::EntryKind kind, const crdt::Entry& entry, const KeyState& key,
+                              Hlc time) const;
 
   // ---- garbage collection of whole keys (D12)
 

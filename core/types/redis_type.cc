@@ -322,10 +322,11 @@ class RedisType final : public DataType {
   }
 
   // For the expiry entry, this depends on the rest of the key, which the caller may lack.
-  bool may_be_dropped(crdt::EntryKind kind, const crdt::Entry& entry, Hlc time) const override {
+  bool may_be_dropped(crdt::EntryKind kind, const crdt::Entry& entry, const KeyState& key,
+                      Hlc time) const override {
     if (kind == crdt::EntryKind::kRedisString) return crdt::can_drop_register(entry, time);
     if (kind == crdt::EntryKind::kRedisCounter) return crdt::can_drop_counter(entry, time);
-    return kind == crdt::EntryKind::kRedisExpiry;
+    return kind == crdt::EntryKind::kRedisExpiry && !KeyView(key, time.ms()).has_pending_expiry();
   }
 
   std::optional<Hlc> key_due_time(const KeyState& header) const override {

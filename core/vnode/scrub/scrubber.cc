@@ -9,7 +9,6 @@
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
-#include "core/types/redis/data/key_view.h"
 #include "core/types/redis/data/summary.h"
 #include "core/vnode/common/change_writer.h"
 #include "core/vnode/common/key_loader.h"
@@ -222,9 +221,7 @@ absl::Status Scrubber::add_key(std::span<const Record> records, const ScrubTask&
     if (!bucket) return absl::OkStatus();
     if (bucket->is_redis() && has_begin) state.set(name.subkey, entry);
     if (name.subkey == crdt::kSummarySubkey || entry->live.empty() ||
-        (types::data_type(*bucket).may_be_dropped(kind, *entry, task.hlc) &&
-         !(name.subkey == crdt::kExpirySubkey && has_begin &&
-           redis::KeyView(state, task.hlc.ms()).has_pending_expiry())))
+        types::data_type(*bucket).may_be_dropped(kind, *entry, state, task.hlc))
       continue;
     const uint64_t hash = entry_name_hash(raw);
     copy.contents[hash] = content_hash(raw, *entry);
