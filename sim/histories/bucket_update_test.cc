@@ -165,7 +165,10 @@ TEST_CASE("bucket update: a SCAN with a quorum waits only briefly for a silent r
   Cluster cluster(1, 1);
   REQUIRE(!cluster.update({"redis-0", 2, 2}));
   cluster.run_for(10'000);
-  cluster.isolate(2);
+  // The replica keeps sending heartbeats, so that it is not suspected.
+  cluster.link_filter = [](size_t from, size_t, const pb::PeerMessage& m) {
+    return from == 2 && m.has_list_reply();
+  };
   ClientRequest scan;
   scan.operation = Operation::kRedisScan;
   scan.bucket = "redis-0";

@@ -249,6 +249,20 @@ TEST_CASE("scrub: a change that one owner received early is not a difference") {
   CHECK(is_verified(harness, 1));
 }
 
+TEST_CASE("scrub: a write that an owner lacks for many rounds is not a difference") {
+  VnodeHarness harness(3);
+  fill(harness);
+  harness.put(1, "k3", "new");
+  harness.run_until_idle(1);
+  harness.deliver_all_except_to(3);
+  harness.scrub(1);
+  harness.run_rounds(30, [](const VnodeHarness::Packet& packet, const vordb::pb::PeerMessage& m) {
+    return packet.to != 3 || m.has_scrub_request() || m.has_announcement();
+  });
+  CHECK(harness.scrub_stats(1).differences == 0);
+  CHECK_FALSE(is_verified(harness, 1));
+}
+
 TEST_CASE("scrub: it is abandoned without a verdict if an owner does not respond") {
   VnodeHarness harness(3);
   fill(harness);
