@@ -1,7 +1,6 @@
 #include "io/activity/node_activity.h"
 
 #include <algorithm>
-#include <chrono>
 #include <string_view>
 #include <tuple>
 #include <utility>
@@ -93,8 +92,7 @@ ProtocolTotals NodeActivity::totals(Protocol protocol) const {
 }
 
 void NodeActivity::record_slow_request(const ClientRecord& client, pb::SlowRequestReport request) {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  request.set_time_ms(uint64_t(std::chrono::duration_cast<std::chrono::milliseconds>(now).count()));
+  request.set_time_ms(unix_us() / 1000);
   request.set_client_id(client.id);
   request.set_address(client.address);
   request.set_protocol(kProtocolNames[int(client.protocol)]);
@@ -125,7 +123,7 @@ void NodeActivity::record_key_request(const ClientRequest& request, uint64_t wei
   const OperationRow& row = row_of(request.operation);
   if (!row.is_key_op) return;
   std::string_view key = request.key;
-  if (is_redis(request.operation)) key.remove_prefix(std::min(key.size(), redis::kKeyPrefixBytes));
+  if (is_redis(request.operation)) key = redis::client_key(key);
   // The hash keeps long keys with a common prefix apart.
   std::string name(key.substr(0, kMaxReportedKeyBytes));
   if (key.size() > kMaxReportedKeyBytes) {

@@ -1,4 +1,4 @@
-// What the clients of a node are doing, over all shards and protocols: the open connections, the
+// Tracks the client activity of a node over all shards and protocols: the open connections, the
 // slow log, the hot keys, and whether a load balancer is probing the node. An ordinary request
 // updates only counters of its own thread.
 #pragma once

@@ -1,7 +1,6 @@
 // The responses that describe the stored data and the activity of clients (declared in
 // io/http/http_reply.h).
 #include <algorithm>
-#include <chrono>
 #include <cmath>
 #include <map>
 #include <string>
@@ -15,6 +14,7 @@
 #include "core/types/redis/data/key_layout.h"
 #include "io/http/http_json.h"
 #include "io/http/http_reply.h"
+#include "io/net/steady_time.h"
 
 namespace vordb::io {
 namespace {
@@ -44,7 +44,7 @@ void add_key(OrderedJson& row, const std::string& bucket, std::string_view key,
 
 void add_stored_key(OrderedJson& row, const Bucket& bucket, std::string_view key,
                     const Configuration& configuration, UserId user) {
-  if (bucket.is_redis()) key.remove_prefix(std::min(key.size(), redis::kKeyPrefixBytes));
+  if (bucket.is_redis()) key = redis::client_key(key);
   add_key(row, bucket.config.name, key, configuration, user);
 }
 
@@ -257,11 +257,9 @@ HttpResponse to_http(const ScrubInfo& scrub, UserId user) {
       differences.push_back(std::move(row));
     }
   }
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return json_response(
-      200, {{"time_ms", std::chrono::duration_cast<std::chrono::milliseconds>(now).count()},
-            {"partitions", std::move(partitions)},
-            {"differences", std::move(differences)}});
+  return json_response(200, {{"time_ms", unix_us() / 1000},
+                             {"partitions", std::move(partitions)},
+                             {"differences", std::move(differences)}});
 }
 
 HttpResponse to_http(const CompactionStatus& compaction) {

@@ -2,7 +2,6 @@
 
 #include <rocksdb/db.h>
 
-#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -13,6 +12,7 @@
 #include "core/types/data_type.h"
 #include "core/types/redis/data/key_layout.h"
 #include "core/types/redis/data/key_view.h"
+#include "io/net/steady_time.h"
 #include "io/rocks/rocks_store.h"
 
 namespace vordb::io {
@@ -76,8 +76,7 @@ uint64_t KeyWalker::approximate(std::string_view begin, std::string_view end) co
 }
 
 void KeyWalker::walk(uint64_t max_key_entries, absl::FunctionRef<bool(const KeySize&)> visit) {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  const auto now_ms = uint64_t(std::chrono::duration_cast<std::chrono::milliseconds>(now).count());
+  const uint64_t now_ms = unix_us() / 1000;
   const rocksdb::Slice upper_bound(end_);
   rocksdb::ReadOptions options;
   options.iterate_upper_bound = &upper_bound;

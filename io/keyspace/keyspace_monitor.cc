@@ -101,8 +101,7 @@ void keep_if_large(std::vector<LargestKeys::Key>& largest, const KeySize& key) {
   if (largest.size() > kLargestKeysPerBucket) largest.pop_back();
 }
 
-}  // namespace
-
+// Estimates the share of `node` in one bucket. Blocks on the disk.
 pb::BucketUsageReport estimate_usage(RocksStore& store, const Configuration& configuration,
                                      NodeNumber node, const Bucket& bucket) {
   std::vector<KeyWalker> walkers;
@@ -137,6 +136,8 @@ pb::BucketUsageReport estimate_usage(RocksStore& store, const Configuration& con
   report.set_is_exact(totals.is_exact);
   return report;
 }
+
+}  // namespace
 
 struct KeyspaceMonitor::Search {
   std::shared_ptr<const Configuration> configuration;

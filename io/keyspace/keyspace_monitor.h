@@ -25,10 +25,6 @@ namespace vordb::io {
 
 class RocksStore;
 
-// Estimates the share of `node` in one bucket. Blocks on the disk.
-pb::BucketUsageReport estimate_usage(RocksStore& store, const Configuration& configuration,
-                                     NodeNumber node, const Bucket& bucket);
-
 // Thread-safe.
 class KeyspaceMonitor {
  public:

@@ -17,9 +17,7 @@ class SystemClock final : public Clock {
 
   // Samples the system clocks. The getters return these values until the next call.
   void refresh() {
-    wall_ms_ = uint64_t(std::chrono::duration_cast<std::chrono::milliseconds>(
-                            std::chrono::system_clock::now().time_since_epoch())
-                            .count());
+    wall_ms_ = unix_us() / 1000;
     monotonic_us_ = steady_us();
   }
 

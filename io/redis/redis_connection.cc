@@ -51,10 +51,7 @@ RedisConnection::RedisConnection(Socket socket, const std::shared_ptr<SharedRedi
   session_.update_client_list();
 }
 
-uint64_t RedisConnection::wall_us() const {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return uint64_t(std::chrono::duration_cast<std::chrono::microseconds>(now).count());
-}
+uint64_t RedisConnection::wall_us() const { return unix_us(); }
 
 uint64_t RedisConnection::monotonic_us() const { return steady_us(); }
 
