@@ -79,6 +79,18 @@ Json send_command(Cli& cli, const char* target, const Json& body = Json::object(
   return json;
 }
 
+// Prints the array `warnings` of a response, and the members that it lists as missing or
+// unconfirmed. Returns kCliIncomplete if there are any, and otherwise kCliOk.
+int report_gaps(Cli& cli, const Json& response) {
+  auto warnings = response.value("warnings", std::vector<std::string>());
+  if (const Json missing = response.value("missing", Json::array()); !missing.empty())
+    warnings.push_back("these members did not respond, and are left out: " + plain_text(missing));
+  if (const Json late = response.value("unconfirmed", Json::array()); !late.empty())
+    warnings.push_back("these members have not confirmed the change yet: " + plain_text(late));
+  for (const std::string& warning : warnings) cli.err << "warning: " << printable(warning) << '\n';
+  return warnings.empty() ? kCliOk : kCliIncomplete;
+}
+
 // Prints the response as JSON, or else calls `print_text`.
 int print_result(Cli& cli, const Json& response, const std::function<void()>& print_text) {
   if (cli.json) {
@@ -87,10 +99,6 @@ int print_result(Cli& cli, const Json& response, const std::function<void()>& pr
     print_text();
   }
   return report_gaps(cli, response);
-}
-
-int print_ok(Cli& cli, const Json& response) {
-  return print_result(cli, response, [&] { cli.out << "ok\n"; });
 }
 
 // Polls `target` until `progress` returns an empty text, and shows the other texts on a terminal.
@@ -343,14 +351,8 @@ std::string size_text(const Json& bytes) {
   return fmt::format("{:.1f} {}iB", size, *unit);
 }
 
-int report_gaps(Cli& cli, const Json& response) {
-  auto warnings = response.value("warnings", std::vector<std::string>());
-  if (const Json missing = response.value("missing", Json::array()); !missing.empty())
-    warnings.push_back("these members did not respond, and are left out: " + plain_text(missing));
-  if (const Json late = response.value("unconfirmed", Json::array()); !late.empty())
-    warnings.push_back("these members have not confirmed the change yet: " + plain_text(late));
-  for (const std::string& warning : warnings) cli.err << "warning: " << printable(warning) << '\n';
-  return warnings.empty() ? kCliOk : kCliIncomplete;
+int print_ok(Cli& cli, const Json& response) {
+  return print_result(cli, response, [&] { cli.out << "ok\n"; });
 }
 
 void declare_activity_commands(CLI::App& app, Cli& cli) {

@@ -112,13 +112,7 @@ int update_bucket(Cli& cli, const std::string& name, const Json& body) {
   Json json;
   const int status = cli_http_call(cli, "PATCH", target, body.dump(),
                                    std::max(cli.timeout_ms, kChangeTimeoutMs), &json);
-  if (status != kCliOk) return status;
-  if (cli.json) {
-    print_json(cli, json);
-  } else {
-    cli.out << "ok\n";
-  }
-  return report_gaps(cli, json);
+  return status == kCliOk ? print_ok(cli, json) : status;
 }
 
 int change_buckets(Cli& cli, const pb::Request& request) {
