@@ -672,6 +672,8 @@ ShardStats Shard::stats(uint64_t now_ms) const {
       peer.epoch = epoch;
       peer.silence_ms = (*s.membership)->silence_us(m.node, s.last_tick_us) / 1000;
       peer.round_trip_us = round_trip_us(s.peer_health.round_trips, m.node);
+      // The peer read its clock about half a round trip before the reading arrived.
+      if (peer.clock_ahead_ms) *peer.clock_ahead_ms -= int64_t(peer.round_trip_us / 2000);
     }
   }
   // Must follow the assignment of suspected_members, which it reads.
