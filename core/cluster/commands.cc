@@ -208,12 +208,8 @@ std::optional<ClientError> check_subjects(const ClusterChange& change,
       return error;
     if (change.kind == ClusterChange::Kind::kLeave) remove_member(current, node);
   }
-  const std::vector<const Member*> staying = remaining_members(current);
-  const auto can_serve = [&](const Member* m) {
-    return LocalSite::of(ctx.config(), m->node).has_replicas;
-  };
-  if (change.kind == ClusterChange::Kind::kLeave && !staying.empty() &&
-      std::none_of(staying.begin(), staying.end(), can_serve)) {
+  if (change.kind == ClusterChange::Kind::kLeave &&
+      leaves_only_incomplete_sites(ctx.config(), subjects)) {
     return unsafe_change(
         "no other site has a copy of all partitions yet, so none could serve requests",
         "wait until `vordb-cli cluster handoff` shows no transfers");

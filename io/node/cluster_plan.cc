@@ -139,6 +139,8 @@ std::vector<std::string> describe_obstacles(const Configuration& configuration,
     if (!missing.empty())
       obstacles.push_back(
           fmt::format("These members do not respond: {}.", fmt::join(missing, ", ")));
+    if (cluster::leaves_only_incomplete_sites(configuration, nodes))
+      obstacles.emplace_back("No other site has a copy of all partitions yet.");
   } else {
     for (const NodeNumber node : nodes) {
       if (contains(live, node))

@@ -101,6 +101,31 @@ class SitesTest(SystemTest):
         east[0].cli("cluster", "leave", "--site", "west", "--yes")
         self.assertEqual(east[0].request("GET", "/kv/k").status, 200)
 
+    def test_the_delay_of_a_link_is_no_clock_offset(self):
+        (east,), (west,) = self.make_site("east", 1), self.make_site("west", 1)
+        self.start([east, west], [east, west])
+        wait_until("the offset is below the one-way delay",
+                   lambda: abs(east.metric("vordb_peer_clock_ahead_seconds")) * 1000 < ROUND_TRIP_MS / 8)
+
+    def test_the_plan_to_remove_the_only_complete_site_names_the_obstacle(self):
+        (east,), (west,) = self.make_site("east", 1), self.make_site("west", 1)
+        east.start()
+        self.wan.site_of_process[east.process.pid] = east.site
+        east.wait_until_ready()
+        self.spawn("load", BIN_DIR / "vordb-bench", "--tcp-port", east.tcp_port, "--http-port", east.http_port,
+                   "--keys", 20_000, "--value-bytes", 1000, "--seconds", 1).wait()
+        self.wan.mbit_per_s = 1
+        west.flags += ["--seed-nodes", east.cluster_address]
+        west.start()
+        self.wan.site_of_process[west.process.pid] = west.site
+        wait_until("west is receiving data", lambda: east.request("GET", "/admin/handoff").json()["moving"])
+        plan = ["cluster", "plan", "leave", "--site", "east"]
+        self.assertIn("No other site has a copy", east.cli(*plan, status=None))
+        self.wan.mbit_per_s = 1000
+        west.wait_until_ready()
+        east.cli("cluster", "handoff", "--watch")
+        self.assertNotIn("No other site has a copy", east.cli(*plan, status=None))
+
     def test_the_loss_of_the_majority_keeps_all_writes_of_the_survivors(self):
         east, west = self.start_sites(3)
         if "Site west holds a majority" in east[0].cli("check", status=None):

@@ -498,6 +498,15 @@ const Member* member_by_id(const Configuration& configuration, std::string_view 
   return nullptr;
 }
 
+bool leaves_only_incomplete_sites(const Configuration& configuration,
+                                  const std::vector<NodeNumber>& leavers) {
+  std::vector<const Member*> staying = remaining_members(configuration);
+  std::erase_if(staying, [&](const Member* m) { return contains(leavers, m->node); });
+  return !staying.empty() && std::none_of(staying.begin(), staying.end(), [&](const Member* m) {
+    return LocalSite::of(configuration, m->node).has_replicas;
+  });
+}
+
 Plan effects_of_change(const Configuration& current, const Configuration& next) {
   Plan result;
   result.unusable_buckets = newly_unusable_buckets(current, next);

@@ -159,6 +159,10 @@ struct Plan {
   std::vector<std::string> unusable_buckets;  // see newly_unusable_buckets()
   bool needs_accept_loss = false;
 };
+// Whether members would stay after `leavers` have left, but none in a site that has a copy of every
+// partition (S5).
+bool leaves_only_incomplete_sites(const Configuration& configuration,
+                                  const std::vector<NodeNumber>& leavers);
 // Returns the effects of going from `current` to `next`, once all moves have completed.
 Plan effects_of_change(const Configuration& current, const Configuration& next);
 enum class PlannedChange : uint8_t { kJoin, kLeave, kRemove, kReplace };
