@@ -203,8 +203,17 @@ TEST_CASE("scrub: a repair does not undo a removal that overtakes it") {
   REQUIRE(copies.size() == 2);
   harness.remove(2, "s", {"c"});
   harness.run_until_idle(2);
-  harness.deliver_all();
-  harness.packets.assign(copies.begin(), copies.end());
+  SUBCASE("the removal is merged before the difference is confirmed") {
+    harness.deliver_all();
+    harness.packets.assign(copies.begin(), copies.end());
+  }
+  SUBCASE("the removal waits for the disk, and the repair for the removal") {
+    harness.disk(1).async_reads = true;
+    harness.packets.insert(harness.packets.end(), copies.begin(), copies.end());
+    for (size_t count = harness.packets.size(); count != 0; --count) harness.deliver(0);
+    REQUIRE(harness.scrub_stats(1).differences == 1);
+    harness.run_until_idle(1);
+  }
   harness.quiesce(40);
   CHECK(harness.scrub_stats(1).repairs == 0);
   CHECK(harness.divergence() == "");
