@@ -246,6 +246,18 @@ class OperationsTest(RedisTest):
             node.metric("vordb_unverified_vnodes") + node.metric("vordb_scrub_unresolved_keys") == 0
             for node in self.nodes))
 
+    def test_a_scrub_without_a_replica_does_not_report_earlier_results(self):
+        self.start(3, "--shutdown-delay-ms", 0)
+        self.nodes[0].cli("check", "--wait")
+        self.assertIn("64 of 64 partitions verified", self.nodes[0].cli("scrub", "start"))
+        self.stop(self.nodes[2])
+        wait_until("the member is missed", lambda: self.nodes[0].metric("vordb_peer_up") == 1)
+        self.nodes[0].cli("scrub", "start", "--no-wait")
+        wait_until("the scrub has ended", lambda: self.nodes[0].metric("vordb_scrubbing_vnodes") == 0, timeout=20)
+        output = self.nodes[0].cli("scrub", "start", status=7)
+        self.assertIn("0 of 64 partitions verified", output)
+        self.assertIn("node3 is unreachable", output)
+
     def test_a_scrub_repairs_redis_keys(self):
         client = self.start(3, "--shutdown-delay-ms", 0)[0]
         self.send(client, [["HSET", "WHOLE", "a", 1, "b", 2], ["SADD", "LARGE", *range(2500)], ["INCRBY", "COUNT", 7],

@@ -100,6 +100,10 @@ void Scrubber::begin(bool is_urgent, NodeNumber trusted_node) {
   state_.due_us_ = turn.env.clock.monotonic_us() + interval_us();
   const std::vector<NodeNumber>& owners = vnode.roles.all_owners;
   if (owners.size() < 2 || !vnode.roles.is_owner) return;
+  // The retries would take minutes, and the budget of the partitions that can be verified.
+  if (!std::all_of(owners.begin(), owners.end(),
+                   [&](NodeNumber n) { return turn.is_available(n); }))
+    return abandon();
   vnode.watched_entries.clear();
   state_.run_ =
       Box<ScrubState::Run>({.owners = owners,
