@@ -2,6 +2,7 @@
 
 import contextlib
 import itertools
+import random
 import socket
 import time
 import unittest
@@ -101,6 +102,7 @@ class ClusterTest(RedisTest):
         self.assertEqual([each.call("EVALSHA", name, 1, "n", 2) for each in (b, c, a)], [2, 4, 6])
         self.assertIn("read-only", b.call("EVALSHA_RO", name, 1, "n", 2))
         for rest, error in [("redis.pcall('get', KEYS[2])", "only one key"), ("while true do end", "instructions"),
+                            ("redis.call('publish', 'c', 'm')", "cannot call PUBLISH"),
                             ("for i = 1, 2000 do redis.call('hget', KEYS[1], i) pcall(error) end", "WRONGTYPE")]:
             self.assertIn(error, c.call("EVAL", "redis.call('incr', KEYS[1]) " + rest, 2, "n", "other"))
         self.assertRegex(plain(a.pipeline([["MULTI"], ["INCR", "n"], ["EVAL", "while true do end", 1, "n"], ["EXEC"]])[3]),
@@ -139,7 +141,13 @@ class ClusterTest(RedisTest):
     def test_rename_loses_no_concurrent_write(self):
         a, b, _ = self.start()
         added = itertools.count()
-        with Workers(1, lambda: (b.call("SADD", "source", next(added)), time.sleep(0.002))):
+
+        def add():  # the pauses scale with the machine's speed, so that some are long enough for a RENAME
+            start = time.monotonic()
+            b.call("SADD", "source", next(added))
+            time.sleep((time.monotonic() - start) * random.choice([1, 1, 2, 10]))
+
+        with Workers(1, add):
             wait_until("the source exists", lambda: a.call("EXISTS", "source"))
             replies = [a.call("RENAME", "source", f"target{i}") for i in range(100)]
         self.assertIn(b"OK", replies)

@@ -89,6 +89,11 @@ void ScriptRunner::call_command(KeyCall& script, Arguments keys, Arguments argum
   if (const std::string_view invalid = call_error(command, arguments, is_read_only);
       !invalid.empty())
     return out.error(invalid);
+  if (command->keys.first == 0 && !command->on_key) {
+    return budget_.abort(concat({"ERR a script cannot call ", to_upper(command->name),
+                                 ", because it accesses more than one key or none; the script had "
+                                 "no effect; send the command separately"}));
+  }
   if (keys.empty() || !has_one_key(*command, arguments) ||
       first_key(*command, arguments) != keys[0]) {
     return budget_.abort(
