@@ -56,7 +56,7 @@ foreach(name IN LISTS names)
     "add_test([==[${DIRECTORY}: ${name}]==] [==[${PROGRAM}]==] [==[--test-case=${filter}]==])\n"
     "set_tests_properties([==[${DIRECTORY}: ${name}]==] PROPERTIES\n"
     "  LABELS \"${labels}\" WORKING_DIRECTORY [==[${WORKING_DIRECTORY}]==]\n"
-    "  ENVIRONMENT [==[TSAN_OPTIONS=halt_on_error=1:history_size=7:suppressions=${TSAN_SUPPRESSIONS}]==]\n"
+    "  ENVIRONMENT [==[TSAN_OPTIONS=${TSAN_OPTIONS}]==]\n"
     "  FAIL_REGULAR_EXPRESSION [==[test cases: +0 ]==])\n")
 endforeach()
 if(NOT seen)

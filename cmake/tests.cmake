@@ -2,6 +2,8 @@
 # case becomes a CTest test named "<directory>: <case>". Every test file has its own namespace, so that
 # several files can be compiled as one unit.
 
+set(VORDB_TSAN_OPTIONS "halt_on_error=1:history_size=7:suppressions=${CMAKE_SOURCE_DIR}/cmake/tsan.supp")
+
 add_library(vordb_tests_main OBJECT cmake/tests_main.cc)
 target_include_directories(vordb_tests_main PRIVATE "${CMAKE_SOURCE_DIR}")
 target_link_libraries(vordb_tests_main PUBLIC doctest::doctest)
@@ -45,7 +47,7 @@ function(vordb_tests directory)
     BYPRODUCTS "${case_list}"
     COMMAND "${CMAKE_COMMAND}" -D "DIRECTORY=${directory}" -D "PROGRAM=$<TARGET_FILE:${program}>"
             -D "OUTPUT=${case_list}" -D "WORKING_DIRECTORY=${CMAKE_SOURCE_DIR}"
-            -D "TSAN_SUPPRESSIONS=${CMAKE_SOURCE_DIR}/cmake/tsan.supp"
+            -D "TSAN_OPTIONS=${VORDB_TSAN_OPTIONS}"
             -P "${CMAKE_SOURCE_DIR}/cmake/list_test_cases.cmake"
     COMMENT "Listing the test cases of ${program}"
     VERBATIM)
@@ -63,7 +65,7 @@ function(vordb_system_test name)
   add_test(NAME "server: ${name}"
     COMMAND "${VORDB_PYTHON}" -B "${CMAKE_SOURCE_DIR}/server/system_tests/${name}.py")
   set_tests_properties("server: ${name}" PROPERTIES LABELS server
-    ENVIRONMENT "BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+    ENVIRONMENT "BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};TSAN_OPTIONS=${VORDB_TSAN_OPTIONS}")
 endfunction()
 
 function(vordb_fuzzer)

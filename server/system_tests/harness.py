@@ -11,6 +11,7 @@ import http.client
 import json
 import os
 import random
+import re
 import shutil
 import socket
 import subprocess
@@ -108,6 +109,13 @@ class SystemTest(unittest.TestCase):
     def setUp(self):
         self.directory = Path(tempfile.mkdtemp(prefix="vordb-system-test-"))
         self.addCleanup(shutil.rmtree, self.directory)
+        self.addCleanup(self.check_sanitizer_reports)
+
+    def check_sanitizer_reports(self):
+        """A test does not necessarily notice that one of its nodes has ended."""
+        for log in self.directory.glob("*.log"):
+            if report := re.search(r"(WARNING|ERROR): \w+Sanitizer|: runtime error: ", text := log.read_text(errors="replace")):
+                self.fail(f"{log.name}: {text[report.start():][:12000]}")
 
     def spawn(self, name, *command, **options):
         """Starts a process that logs to NAME.log and is killed at the end of the test."""

@@ -19,12 +19,16 @@ class OperationsTest(RedisTest):
         return [self.connect(node.redis_port) for node in self.nodes]
 
     def query(self, *arguments, node=0, **options):
-        return json.loads(self.nodes[node].cli("--json", *arguments, **options))
+        """Returns the JSON result of a command, without the warnings that follow it."""
+        return json.JSONDecoder().raw_decode(self.nodes[node].cli("--json", *arguments, **options))[0]
 
     def send(self, client, commands):
-        commands = iter(commands)
-        while batch := list(itertools.islice(commands, 500)):
-            self.assertNotIn("-", [kind for kind, _ in client.pipeline(batch)])
+        """Pipelines the commands, and repeats those that an overloaded node rejects."""
+        commands, rejected = iter(commands), []
+        while batch := rejected or list(itertools.islice(commands, 500)):
+            errors = [(command, text) for command, (kind, text) in zip(batch, client.pipeline(batch)) if kind == "-"]
+            self.assertEqual({text for _, text in errors if b"overloaded" not in text}, set())
+            rejected = [command for command, _ in errors]
 
     def usage(self, bucket):
         return next(row for row in self.query("usage")["buckets"] if row["name"] == bucket)
@@ -52,6 +56,8 @@ class OperationsTest(RedisTest):
 
         def shows(keys, expiring, tolerance=0.0):
             usage = self.usage("redis-0")
+            if usage["keys"] is None:  # before the first estimate
+                return None
             return abs(usage["keys"] - keys) <= tolerance * keys and usage["expiring_keys"] == expiring and usage
 
         usage = wait_until("the keys are estimated", lambda: shows(30000, 0, tolerance=0.05))
@@ -104,8 +110,9 @@ class OperationsTest(RedisTest):
         clients[1].call("SET", "large", "x" * 1_000_000)
         clients[1].call("CLIENT", "SETNAME", "stuck")
         clients[1].socket.sendall(encode("GET", "large") * 30)
+        # A slow node can miss the deadline for its report while it encodes the replies.
         (stuck,) = wait_until("the client is listed", lambda: [
-            each for each in self.query("client", "list", "--slow")["clients"] if each["unsent_bytes"] > 0])
+            each for each in self.query("client", "list", "--slow", status=None)["clients"] if each["unsent_bytes"] > 0])
         self.assertEqual((stuck["name"], stuck["node_id"]), ("stuck", "node2"))
         self.nodes[1].cli("client", "close", stuck["id"])
         wait_until("the client is gone", lambda: all(
