@@ -82,8 +82,8 @@ class PrometheusTest(SystemTest):
     def check_queries(self):
         for rule in RULES:
             self.query(rule["expr"])
-            # The site metrics have no series in a cluster with one site; sites_test.py checks them.
-            for metric in re.findall(r"\bvordb_(?!site_)\w+", rule["expr"]):
+            # The lag has no series in a cluster with one site; sites_test.py checks that metric.
+            for metric in set(re.findall(r"\bvordb_\w+", rule["expr"])) - {"vordb_site_lag_seconds"}:
                 wait_until(f"{metric} is scraped", lambda: self.query(metric))
         for panel in DASHBOARD["panels"]:
             for target in panel.get("targets", []):
