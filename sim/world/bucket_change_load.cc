@@ -43,7 +43,8 @@ void BucketChangeLoad::send_request(FaultHost& host, const ChoiceStream& choices
   if (pending && !pending->destination.has_ended(host)) return;
   const uint32_t key =
       last_tag_ / kRequestsPerSet + uint32_t(choices.below(Decision::kKey, kActiveSets));
-  const bool is_read = choices.chance(Decision::kOperation, 500'000);
+  // Read repair would hide an unreplicated write before the guarantee applies to it.
+  const bool is_read = choices.chance(Decision::kOperation, strict_period_ != 0 ? 700'000 : 10'000);
   pending = {destination,        last_tag_,      key,         is_read,
              known_[key].size(), strict_period_, disk_losses_};
   ClientRequest request;
@@ -100,7 +101,9 @@ void BucketChangeLoad::continue_change(FaultHost& host, const ChoiceStream& choi
     const auto pick_quorum = [&] {
       return uint8_t(choices.between(Decision::kOperation, 1, bucket_->replication_n));
     };
-    const uint8_t w = pick_quorum(), r = pick_quorum();
+    uint8_t w = pick_quorum(), r = pick_quorum();
+    // Writes with W = 1 are the ones that the next change is most likely to leave behind.
+    if (strict_period_ != 0 && choices.chance(Decision::kOperation, 700'000)) w = r = 1;
     command_ = Command{{bucket_->name, w, r}};
     if (!is_strict(command_->update)) strict_period_ = 0;
   }
