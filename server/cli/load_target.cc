@@ -5,12 +5,12 @@
 #include <google/protobuf/util/message_differencer.h>
 
 #include <algorithm>
+#include <boost/algorithm/hex.hpp>
 #include <chrono>
 #include <set>
 #include <thread>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "core/cluster/access/authorization.h"
 #include "core/cluster/config/configuration.h"
 #include "io/http/http_client.h"
@@ -50,7 +50,7 @@ absl::Status check_dump_user(const pb::DumpUser& source) {
     if (hex.size() != 2 * kSecretHashBytes ||
         !std::all_of(hex.begin(), hex.end(), absl::ascii_isxdigit))
       return absl::InvalidArgumentError("a secret must be given as 64 hex digits");
-    user.secret_hashes.push_back(absl::HexStringToBytes(hex));
+    user.secret_hashes.push_back(boost::algorithm::unhex(hex));
   }
   std::map<std::string, uint32_t> permissions;  // by pattern
   for (const std::string& text : source.grants()) {
