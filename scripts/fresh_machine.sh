@@ -29,7 +29,7 @@ sed -E "s/bookworm|trixie/$suite/g" /etc/apt/sources.list.d/debian.sources \
 cp -r /etc/apt/apt.conf.d "$root/etc/apt/"
 cp /etc/resolv.conf /etc/hosts "$root/etc/"
 mount -t proc proc "$root/proc"
-mount --bind /dev "$root/dev"
+mount --rbind /dev "$root/dev" # with /dev/pts, for the tests that need a terminal
 
 within() {
   chroot "$root" /usr/bin/env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin bash -ec "$1"
