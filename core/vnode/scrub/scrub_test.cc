@@ -286,4 +286,22 @@ TEST_CASE("scrub: it is abandoned without a verdict if an owner does not respond
   CHECK_FALSE(is_verified(harness, 1));
 }
 
+TEST_CASE("scrub: a requested scrub does not wait for an owner that is down") {
+  for (const bool is_down_at_start : {true, false}) {
+    VnodeHarness harness(3);
+    fill(harness);
+    if (is_down_at_start) harness.suspect(1, {3});
+    harness.scrub(1);
+    CHECK(harness.vnode(1).is_scrubbing() == !is_down_at_start);
+    harness.suspect(1, {3});
+    harness.deliver_all_except_to(3);
+    harness.drop_packets_to(3);
+    harness.advance_time(4000);  // longer than scrub_timeout_us
+    harness.tick(1);
+    CHECK_FALSE(harness.vnode(1).is_scrubbing());
+    CHECK(harness.scrub_stats(1).abandoned == 1);
+    CHECK_FALSE(is_verified(harness, 1));
+  }
+}
+
 }  // namespace vnode_scrub_test

@@ -86,6 +86,11 @@ bool Scrubber::can_scrub() const {
          !vnode.is_corrupt() && !vnode.is_erased() && !is_fetching_snapshot_;
 }
 
+bool Scrubber::are_owners_available() const {
+  return std::all_of(vnode.roles.all_owners.begin(), vnode.roles.all_owners.end(),
+                     [&](NodeNumber owner) { return turn.is_available(owner); });
+}
+
 void Scrubber::tick() {
   if (state_.run_) return compare_if_due();
   if (interval_us() == 0) return;
@@ -101,9 +106,7 @@ void Scrubber::begin(bool is_urgent, NodeNumber trusted_node) {
   const std::vector<NodeNumber>& owners = vnode.roles.all_owners;
   if (owners.size() < 2 || !vnode.roles.is_owner) return;
   // The retries would take minutes, and the budget of the partitions that can be verified.
-  if (!std::all_of(owners.begin(), owners.end(),
-                   [&](NodeNumber n) { return turn.is_available(n); }))
-    return abandon();
+  if (!are_owners_available()) return abandon();
   vnode.watched_entries.clear();
   state_.run_ =
       Box<ScrubState::Run>({.owners = owners,
@@ -130,6 +133,8 @@ void Scrubber::compare_if_due() {
   if (!can_scrub() || state_.run_->owners != vnode.roles.all_owners ||
       ++range.rounds > kMaxScrubRounds || turn.env.buggify(VnodeFaultPoint::kAbortScrub))
     return abandon();
+  // An operator waits for an urgent scrub, whereas a periodic one can outlast a restart.
+  if (state_.is_urgent() && !are_owners_available()) return abandon();
   charge(turn.env.knobs.vnode.scrub_records / 2);
   range.session = new_session_id();
   range.retry_us = now_us + turn.env.knobs.vnode.scrub_timeout_us;

@@ -108,6 +108,7 @@ class Scrubber : Component {
   enum Conclusion : uint32_t { kNone, kVerified, kMustRepair };
 
   bool can_scrub() const;
+  bool are_owners_available() const;
   uint64_t interval_us() const { return turn.options.scrub_interval_ms * 1000; }
   void charge(uint64_t records);
   void read_range(ScrubTask task, ReadResult* read_result);

@@ -352,6 +352,10 @@ void VnodeHarness::align_clocks() {
   for (const auto& node : nodes_) node->clock.now_ms = latest_ms_;
 }
 
+void VnodeHarness::suspect(NodeNumber node, std::vector<NodeNumber> peers) {
+  at(node).suspected_peers = std::move(peers);
+}
+
 void VnodeHarness::tick(NodeNumber node) {
   // There is no shard to send digests, so always send a full announcement.
   step(node, [](vnode::Vnode& v, vnode::Turn& turn) {

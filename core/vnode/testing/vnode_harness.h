@@ -165,6 +165,8 @@ class VnodeHarness {
   void skew_wall_clock(NodeNumber node, int64_t ms);
   // Sets all wall clocks to the same time, no earlier than any past wall clock reading or HLC.
   void align_clocks();
+  // Sets the peers that the failure detector of `node` reports as down.
+  void suspect(NodeNumber node, std::vector<NodeNumber> peers);
   // Each calls the Vnode function of the same name.
   void tick(NodeNumber node);
   void sweep(NodeNumber node);

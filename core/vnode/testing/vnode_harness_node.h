@@ -85,20 +85,23 @@ struct VnodeHarness::Node {
   vnode::VnodeMetrics metrics;  // since the vnode last started
   Configuration configuration;  // the last one that this node applied
   std::optional<vnode::Vnode> vnode;
+  std::vector<NodeNumber> suspected_peers;
 
   vnode::Turn turn(const NodeOptions& options) {
-    return {env,
-            configuration,
-            options,
-            cache,
-            /*shard=*/0,
-            outbox,
-            vnodes_to_flush,
-            hlc_upper_bound,
-            journal,
-            incoming_snapshots,
-            metrics,
-            background_limits};
+    vnode::Turn turn{env,
+                     configuration,
+                     options,
+                     cache,
+                     /*shard=*/0,
+                     outbox,
+                     vnodes_to_flush,
+                     hlc_upper_bound,
+                     journal,
+                     incoming_snapshots,
+                     metrics,
+                     background_limits};
+    turn.suspected_peers = suspected_peers;
+    return turn;
   }
 };
 
