@@ -205,7 +205,9 @@ void RedisConnection::start_command() {
     const size_t key_index =
         command->has(redis::Command::kScript) && command->on_key ? 3 : size_t(command->keys.first);
     if (key_index != 0 && key_index < arguments.size()) {
-      ring_.at(number).key.assign(arguments[key_index].substr(0, kMaxReportedKeyBytes));
+      // A transaction can select another database, whose readers alone may see the key.
+      if (!session_.transaction)
+        ring_.at(number).key.assign(arguments[key_index].substr(0, kMaxReportedKeyBytes));
       has_used_database_ = true;
     }
     has_checked_health_ |= command->procedure == redis::procedure::ping ||

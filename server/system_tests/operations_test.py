@@ -129,6 +129,7 @@ class OperationsTest(RedisTest):
         (admin,) = self.start(1, "--admin-secret-file", secret_file, "--slow-request-ms", 0)
         admin.call("AUTH", "admin", secret_file.read_text().strip())
         admin.call("SET", "confidential", 1)
+        self.send(admin, [["MULTI"], ["SELECT", 2], ["SET", "elsewhere", 1], ["EXEC"]])
         node = self.nodes[0]
         for name, grants, is_visible in ("watcher", ["monitor"], False), ("reader", ["monitor", "read:redis-0"], True):
             secret = node.cli("--secret-file", secret_file, "user", "create", name,
@@ -141,6 +142,7 @@ class OperationsTest(RedisTest):
                 text = node.request("GET", f"/admin/{path}", login=login).text
                 self.assertIn("redis-0", text)
                 self.assertEqual("confidential" in text, is_visible, text)
+                self.assertNotIn("elsewhere", text)
                 self.assertEqual(node.request("GET", f"/admin/{path}").status, 401)
             client = self.connect(node.redis_port)
             client.call("AUTH", name, secret)
