@@ -1388,13 +1388,14 @@ components:
         missing: { type: array, items: { type: string } }
     BucketUsage:
       type: object
-      required: [name, keys, expiring_keys, bytes, exact, nodes]
+      required: [name, keys, expiring_keys, bytes, exact, age_ms, nodes]
       properties:
         name: { type: string }
         keys: { type: integer, format: int64, nullable: true }
         expiring_keys: { type: integer, format: int64, nullable: true }
         bytes: { type: integer, format: int64, nullable: true }
-        exact: { type: boolean }
+        exact: { type: boolean, description: "All keys were counted, less than a second ago." }
+        age_ms: { type: integer, format: int64, description: "The age of the oldest count of a node." }
         nodes: { type: array, items: { $ref: "#/components/schemas/NodeUsage" } }
         pending: { $ref: "#/components/schemas/PendingQuorums" }
     PendingQuorums:

@@ -20,6 +20,7 @@ namespace vordb::io {
 namespace {
 
 constexpr size_t kMaxHotKeys = 32;
+constexpr uint64_t kMaxExactCountAgeMs = 1000;
 
 std::string member_name(const Configuration& configuration, NodeNumber node) {
   const Member* member = configuration.member(node);
@@ -87,7 +88,7 @@ using BucketShares = std::vector<std::pair<const pb::NodeReport*, const pb::Buck
 // partitions.
 OrderedJson bucket_usage_json(const Bucket& bucket, const BucketShares& shares,
                               uint32_t ring_size) {
-  uint64_t keys = 0, expiring_keys = 0, bytes = 0, partitions = 0;
+  uint64_t keys = 0, expiring_keys = 0, bytes = 0, partitions = 0, age_ms = 0;
   bool is_exact = true;
   OrderedJson nodes = OrderedJson::array();
   for (const auto& [report, share] : shares) {
@@ -95,7 +96,8 @@ OrderedJson bucket_usage_json(const Bucket& bucket, const BucketShares& shares,
     expiring_keys += share->expiring_keys();
     bytes += share->bytes();
     partitions += share->partitions();
-    is_exact = is_exact && share->is_exact();
+    age_ms = std::max<uint64_t>(age_ms, report->usage().age_ms());
+    is_exact = is_exact && share->is_exact() && age_ms < kMaxExactCountAgeMs;
     nodes.push_back(
         {{"node_id", report->node_id()}, {"keys", share->keys()}, {"bytes", share->bytes()}});
   }
@@ -108,6 +110,7 @@ OrderedJson bucket_usage_json(const Bucket& bucket, const BucketShares& shares,
                       {"expiring_keys", total(expiring_keys)},
                       {"bytes", total(bytes)},
                       {"exact", is_exact && partitions != 0 && partitions % ring_size == 0},
+                      {"age_ms", age_ms},
                       {"nodes", std::move(nodes)}};
   if (bucket.change) {
     json["pending"] = {{"write_quorum", bucket.change->to.write},

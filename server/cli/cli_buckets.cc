@@ -6,6 +6,7 @@
 #include <ostream>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <map>
 #include <sstream>
 
@@ -62,6 +63,12 @@ Json find_usage(Cli& cli, const std::string& name) {
   // The default HTTP port may belong to another cluster than the given TCP port.
   if ((cli.explicitly_set.http_port || !cli.explicitly_set.tcp_port) &&
       cli_http_call(quiet, "GET", "/admin/usage", "", cli.timeout_ms, &usage) == kCliOk) {
+    if (const auto missing = usage.value("missing", std::vector<std::string>()); !missing.empty()) {
+      cli.err << printable(
+                     fmt::format("warning: these members did not respond, and are left out: {}",
+                                 fmt::join(missing, ", ")))
+              << '\n';
+    }
     for (const Json& bucket : usage.at("buckets")) {
       if (bucket.at("name") == name) return bucket;
     }
@@ -72,9 +79,11 @@ Json find_usage(Cli& cli, const std::string& name) {
 }
 
 void print_usage(Cli& cli, const Json& usage) {
-  cli.out << fmt::format("\n{}{} keys, {} per copy\n",
+  const uint64_t age_s = usage.value("age_ms", uint64_t{0}) / 1000;
+  cli.out << fmt::format("\n{}{} keys, {} per copy{}\n",
                          usage.at("exact").get<bool>() ? "" : "about ",
-                         usage.at("keys").get<uint64_t>(), size_text(usage.at("bytes")));
+                         usage.at("keys").get<uint64_t>(), size_text(usage.at("bytes")),
+                         age_s == 0 ? "" : fmt::format(", counted up to {} s ago", age_s));
   TextTable table({"node", ">keys", ">size"});
   for (const Json& node : usage.at("nodes"))
     table.add({node.at("node_id").get<std::string>(), node.at("keys").dump(),

@@ -65,7 +65,7 @@ class OperationsTest(RedisTest):
         self.assertTrue(100 < usage["bytes"] / 30000 < 300, usage)
         self.send(client, (["DEL", key] for key in range(3000, 30000)))
         self.send(client, (["EXPIRE", key, 600] for key in range(1000)))
-        self.assertTrue(wait_until("the deleted keys are not counted", lambda: shows(3000, 1000))["exact"])
+        wait_until("the deleted keys are not counted", lambda: (shows(3000, 1000) or {}).get("exact"))
         self.assertIn(b"db0:keys=3000,expires=1000,", client.call("INFO", "keyspace"))
         self.send(client, (["PEXPIRE", key, 300] for key in range(1000)))
         wait_until("the expired keys are not counted", lambda: shows(2000, 0))
@@ -266,6 +266,7 @@ class OperationsTest(RedisTest):
         output = self.nodes[0].cli("scrub", "start", status=7)
         self.assertIn("0 of 64 partitions verified", output)
         self.assertIn("node3 is unreachable", output)
+        self.assertIn("left out: node3", self.nodes[0].cli("bucket", "show", "__default_lww__"))
 
     def test_a_scrub_repairs_redis_keys(self):
         client = self.start(3, "--shutdown-delay-ms", 0)[0]
