@@ -54,7 +54,7 @@ void ProtocolServer::serve(Socket socket) {
   if (shared_->access.tls.should_reject(socket))
     return reject(std::move(socket), Rejection::kTlsRequired);
   ConnectionSlotId slot_id;
-  if (is_stopping_ || !shared_->table.reserve(&slot_id))
+  if ((is_stopping_ && !shared_->serves_only_probes) || !shared_->table.reserve(&slot_id))
     return reject(std::move(socket), Rejection::kTooManyConnections);
   const std::shared_ptr<ServerConnection> connection = make_connection(std::move(socket), slot_id);
   shared_->table.insert(slot_id, connection);
@@ -77,10 +77,19 @@ bool ProtocolServer::deliver(ClientId client, ClientReply&& reply) {
   return connection != nullptr && connection->complete(parts.sequence, std::move(reply));
 }
 
-void ProtocolServer::stop() {
+void ProtocolServer::stop(bool keeps_serving_probes) {
   is_stopping_ = true;
+  shared_->serves_only_probes = keeps_serving_probes && shared_->protocol == Protocol::kHttp;
   shared_->closer.begin_shutdown();
   shared_->table.for_each([](ServerConnection& connection) { connection.finish(); });
+}
+
+bool ProtocolServer::is_drained() const {
+  if (!shared_->serves_only_probes) return connection_count() == 0 && shared_->closer.is_idle();
+  bool drained = true;
+  shared_->table.for_each(
+      [&](ServerConnection& connection) { drained &= connection.serves_only_probes(); });
+  return drained;
 }
 
 bool ProtocolServer::has_in_flight() const {

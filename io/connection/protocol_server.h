@@ -28,14 +28,17 @@ class ProtocolServer {
   bool deliver(ClientId client, ClientReply&& reply);
 
   // Stops reading. Each connection closes after responding to its in-flight requests.
-  void stop();
+  // With `keeps_serving_probes`, the HTTP server answers readiness probes on new connections until
+  // the next call.
+  void stop(bool keeps_serving_probes = false);
 
   // Like stop(), but only for connections that logged in with a secret that has been revoked.
   void finish_revoked_connections();
 
   size_t connection_count() const { return shared_->table.count(); }
-  // Whether all connections are closed, including those in a lingering close.
-  bool is_drained() const { return connection_count() == 0 && shared_->closer.is_idle(); }
+  // Whether all connections are closed, including those in a lingering close. While the
+  // server serves probes, it only considers the connections from before stop().
+  bool is_drained() const;
   // Whether any request has yet to get its response. Visits every connection.
   bool has_in_flight() const;
 

@@ -76,9 +76,10 @@ struct SharedServerState {
   UnauthenticatedPool unauthenticated_pool;
   ConnectionTable<ServerConnection> table;
   ResumeQueue<ServerConnection> resume_queue{loop};
-  uint64_t held_bytes = 0;        // the memory of all connections, see limits.max_held_bytes
-  uint64_t next_eviction_us = 0;  // limits the rate of unsuccessful searches for a connection
-  bool is_stopped = false;        // the server is destroyed: pending handlers do nothing
+  uint64_t held_bytes = 0;          // the memory of all connections, see limits.max_held_bytes
+  uint64_t next_eviction_us = 0;    // limits the rate of unsuccessful searches for a connection
+  bool serves_only_probes = false;  // applies to new connections; see ProtocolServer::stop()
+  bool is_stopped = false;          // the server is destroyed: pending handlers do nothing
 };
 
 // A client connection. It stays alive until it is closed, its socket operations have completed, and
@@ -101,6 +102,8 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   void check_timeouts(uint64_t now_us);
   // Whether a request has yet to get its response. Implemented by PipelinedConnection.
   virtual bool has_in_flight() const = 0;
+  // Whether the connection was accepted during the shutdown, which does not wait for it.
+  bool serves_only_probes() const { return serves_only_probes_; }
 
  protected:
   ServerConnection(Socket socket, std::shared_ptr<SharedServerState> shared,
@@ -211,6 +214,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
 
   const ConnectionSlotId slot_id_;
   const bool is_plaintext_ = !socket_.is_encrypted();
+  const bool serves_only_probes_ = shared_->serves_only_probes;
   UnauthenticatedPool::Id pool_id_ = 0;  // 0: not in the UnauthenticatedPool
   uint64_t charged_bytes_ = 0;
   uint64_t holding_since_us_ = 0;  // 0: the connection holds at most kMinEvictionBytes

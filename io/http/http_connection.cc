@@ -254,6 +254,11 @@ void HttpConnection::handle_request() {
   pending.count_in_metrics = routed.count_in_metrics;
   if (pending.user == kNoUser && (routed.data || routed.count_in_metrics))
     routed.response = to_http(login_.reject_unauthenticated(to_string(pending.echo.operation)));
+  if (serves_only_probes() && routed.admin != AdminCall::kReadiness &&
+      routed.admin != AdminCall::kHealthProbe) {
+    routed.response = to_http(ClientError{ErrorCode::kNotReady, Outcome::kRejected,
+                                          "this node is shutting down", "retry on another node"});
+  }
   if (is_over_limit_ && routed.data) {
     shared_->metrics.on_connection_rejected(Protocol::kHttp);
     return respond(number, too_many_connections_error());

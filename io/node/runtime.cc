@@ -97,6 +97,8 @@ struct Runtime::Impl {
     shards.clear();
   }
 
+  bool drain(bool keeps_serving_probes, uint64_t timeout_ms,
+             const std::function<void()>& on_extended, const std::function<bool()>& is_interrupted);
   void use_cluster_secrets();
   absl::Status open_store();
   void open_recorder_directory();
@@ -120,7 +122,7 @@ struct Runtime::Impl {
   std::unique_ptr<RocksStore> store;
   std::unique_ptr<KeyspaceMonitor> keyspace;
   std::vector<std::unique_ptr<ShardLoop>> shards;
-  std::vector<std::unique_ptr<Listener>> listeners;
+  std::vector<std::unique_ptr<Listener>> listeners;  // the first is that of HTTP
 };
 
 void Runtime::Impl::use_cluster_secrets() {
@@ -314,9 +316,20 @@ absl::Status Runtime::hand_over(const std::function<bool()>& is_interrupted) {
 
 bool Runtime::drain(uint64_t timeout_ms, const std::function<void()>& on_extended,
                     const std::function<bool()>& is_interrupted) {
+  impl_->store->watchdog().begin_shutdown();
+  // A load balancer whose probes are refused may cut the connections that still await responses.
+  const NodeActivity& activity = *impl_->activity;
+  if (activity.is_probed(Protocol::kHttp, activity.draining_since_us()) &&
+      !impl_->drain(/*keeps_serving_probes=*/true, timeout_ms, on_extended, is_interrupted))
+    return false;
+  return impl_->drain(/*keeps_serving_probes=*/false, timeout_ms, on_extended, is_interrupted);
+}
+
+bool Runtime::Impl::drain(bool keeps_serving_probes, uint64_t timeout_ms,
+                          const std::function<void()>& on_extended,
+                          const std::function<bool()>& is_interrupted) {
   using std::chrono::steady_clock;
   constexpr std::chrono::milliseconds kPollInterval{50};
-  impl_->store->watchdog().begin_shutdown();
   // Shared with the shards, because one may finish draining after the timeout.
   struct Progress {
     std::mutex mutex;
@@ -325,9 +338,11 @@ bool Runtime::drain(uint64_t timeout_ms, const std::function<void()>& on_extende
     steady_clock::time_point latest = steady_clock::now();
   };
   const auto progress = std::make_shared<Progress>();
-  progress->remaining = impl_->shards.size();
-  impl_->shards.front()->post([this] {
-    for (const auto& listener : impl_->listeners) listener->stop();
+  progress->remaining = shards.size();
+  shards.front()->post([this, keeps_serving_probes] {
+    for (const auto& listener : listeners) {
+      if (!keeps_serving_probes || listener != listeners.front()) listener->stop();
+    }
   });
   const auto on_progress = [progress] {
     const std::lock_guard<std::mutex> lock(progress->mutex);
@@ -338,7 +353,8 @@ bool Runtime::drain(uint64_t timeout_ms, const std::function<void()>& on_extende
     --progress->remaining;
     progress->changed.notify_one();
   };
-  for (const auto& shard : impl_->shards) shard->drain({on_progress, on_drained, timeout_ms});
+  for (const auto& shard : shards)
+    shard->drain({on_progress, on_drained, timeout_ms}, keeps_serving_probes);
   std::unique_lock<std::mutex> lock(progress->mutex);
   steady_clock::time_point since = progress->latest;
   while (

@@ -164,10 +164,10 @@ void ShardLoop::post_disk_events(std::vector<DiskEvent> events, ReadPool& read_p
   });
 }
 
-void ShardLoop::drain(DrainObserver observer) {
-  boost::asio::post(loop_, [this, observer = std::move(observer)]() mutable {
+void ShardLoop::drain(DrainObserver observer, bool keeps_serving_probes) {
+  boost::asio::post(loop_, [this, keeps_serving_probes, observer = std::move(observer)]() mutable {
     drain_ = Drain{std::move(observer)};
-    for (const auto& each : servers_) each->stop();
+    for (const auto& each : servers_) each->stop(keeps_serving_probes);
     open_turn();
   });
 }

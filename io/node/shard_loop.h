@@ -90,8 +90,9 @@ class ShardLoop final : public Backend {
     std::function<void()> on_drained;  // called once nothing is in flight
     uint64_t max_failing_ms = 0;
   };
-  // Stops accepting requests, and completes those in flight. Thread-safe.
-  void drain(DrainObserver observer);
+  // Stops accepting requests, and completes those in flight; see ProtocolServer::stop().
+  // Thread-safe.
+  void drain(DrainObserver observer, bool keeps_serving_probes);
 
   boost::asio::io_context& loop() { return loop_; }
 

@@ -177,6 +177,32 @@ class OperationsTest(RedisTest):
         self.assertEqual(node.process.wait(), 0)
         self.assertEqual(self.fallbacks([self.nodes[0], self.nodes[2]]), 0)
 
+    def test_a_stopping_node_answers_probes_until_its_last_reply(self):
+        """A load balancer cuts the connections of a node whose probes fail."""
+        client = self.start(3, "--shutdown-delay-ms", 0)[1]
+        node, value = self.nodes[1], b"x" * 1_000_000
+        client.call("SET", "large", value)
+        for _ in range(3):
+            time.sleep(0.6)
+            self.assertEqual(node.request("GET", "/readyz").status, 200)
+        client.socket.sendall(encode("GET", "large") * 30)
+        self.assertEqual(client.read(), ("$", value))
+        node.process.terminate()
+
+        def refuses_redis_clients():
+            with socket.socket() as connection:
+                return connection.connect_ex(("127.0.0.1", node.redis_port)) != 0
+
+        wait_until("the node no longer accepts clients", refuses_redis_clients)
+        time.sleep(0.2)
+        self.assertEqual(node.request("GET", "/readyz?draining_status=404").status, 404)
+        response = node.request("PUT", "/kv/late", {"value": "v"})
+        self.assertEqual((response.status, response.json()["outcome"]), (503, "rejected"))
+        with socket.create_connection(("127.0.0.1", node.http_port)):  # must not delay the exit
+            self.assertTrue(all(client.read() == ("$", value) for _ in range(29)))
+            self.assertEqual(node.process.wait(), 0)
+        self.assertNotIn("still in flight", (self.directory / "node2.log").read_text())
+
     def test_a_compaction_frees_the_space_of_deleted_keys(self):
         (client,) = self.start(1)
         self.send(client, (["SET", key, os.urandom(10_000)] for key in range(2000)))
