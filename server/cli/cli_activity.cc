@@ -309,13 +309,6 @@ int start_scrub(Cli& cli, const ActivityOptions& options) {
   const Json start_ms = query(cli, "/admin/scrub").at("time_ms");
   const Json started = send_command(cli, "/admin/full-sync", body);
   if (options.no_wait) return print_ok(cli, started);
-  const Json members = query(cli, "/admin/members");
-  for (const Json& member : members.at("members")) {
-    if (!member.value("connected", true)) {
-      cli.err << fmt::format("warning: {} is unreachable, so its partitions cannot be verified\n",
-                             printable(plain_text(member.at("node_id"))));
-    }
-  }
   auto repair_deadline = std::chrono::steady_clock::now() + kRepairTimeout;
   const Json scrub = await_job(cli, "/admin/scrub", [&](const Json& json) -> std::string {
     const auto now = std::chrono::steady_clock::now();
@@ -333,6 +326,13 @@ int start_scrub(Cli& cli, const ActivityOptions& options) {
     return row.at("verified_ms").is_null() || row.at("verified_ms") < start_ms;
   });
   if (unverified == 0) return kCliOk;
+  const Json members = query(cli, "/admin/members");
+  for (const Json& member : members.at("members")) {
+    if (!member.value("connected", true)) {
+      cli.err << fmt::format("warning: {} is unreachable, so its partitions cannot be verified\n",
+                             printable(plain_text(member.at("node_id"))));
+    }
+  }
   cli.err << fmt::format(
       "warning: this scrub has not verified {} partitions, because they differ, are moving, or "
       "have a replica that is unreachable or lags\n",
