@@ -266,7 +266,8 @@ std::optional<ClientError> check_bucket_update(const ClusterChange& change, cons
   if (missing.empty()) return std::nullopt;
   return unsafe_change(
       "raising a quorum needs every member, but these members do not respond: " + missing,
-      "start or remove them, or set accept_loss (--accept-loss) to begin the change now");
+      "start or remove them, or set accept_loss (--accept-loss) to begin the change now, so that "
+      "requests that need them fail");
 }
 
 // Executes a command other than a force, once it has passed all checks.

@@ -111,7 +111,8 @@ void Handover::advance_stop(std::span<const ShardReport> reports, Context& ctx) 
     }
   }
   if (!any_available_member(ctx, [](const HealthReport& report) { return !report.is_stopping; })) {
-    finish_stop("all other members are unreachable or stopping", ctx);
+    finish_stop("no other member is ready for clients: all are unreachable, drained or stopping",
+                ctx);
   } else if (!ctx.config().is_stopping(ctx.self()) && !ctx.liveness.has_majority(ctx)) {
     finish_stop("no majority of the members is reachable", ctx);
   } else if (ctx.now_us() >= stop_->deadline_us) {
