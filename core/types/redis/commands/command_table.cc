@@ -400,6 +400,7 @@ std::string reference_row(const Command& command) {
   if (command.group == CommandGroup::kPubSub && command.procedure != procedure::help &&
       command.procedure != procedure::unsubscribe)
     permissions = concat({command.name == "publish" ? "`write`" : "`read`", " on `redis-pubsub`"});
+  if (command.procedure == procedure::slowlog && permissions.empty()) permissions = "`monitor`";
   return concat({"| `", usage, "` | ", permissions, " | ", command.summary, " |\n"});
 }
 
