@@ -79,18 +79,6 @@ Json send_command(Cli& cli, const char* target, const Json& body = Json::object(
   return json;
 }
 
-// Prints the array `warnings` of a response, and the members that it lists as missing or
-// unconfirmed. Returns kCliIncomplete if there are any, and otherwise kCliOk.
-int report_gaps(Cli& cli, const Json& response) {
-  auto warnings = response.value("warnings", std::vector<std::string>());
-  if (const Json missing = response.value("missing", Json::array()); !missing.empty())
-    warnings.push_back("these members did not respond, and are left out: " + plain_text(missing));
-  if (const Json late = response.value("unconfirmed", Json::array()); !late.empty())
-    warnings.push_back("these members have not confirmed the change yet: " + plain_text(late));
-  for (const std::string& warning : warnings) cli.err << "warning: " << printable(warning) << '\n';
-  return warnings.empty() ? kCliOk : kCliIncomplete;
-}
-
 // Prints the response as JSON, or else calls `print_text`.
 int print_result(Cli& cli, const Json& response, const std::function<void()>& print_text) {
   if (cli.json) {
@@ -349,6 +337,16 @@ std::string size_text(const Json& bytes) {
   const char* unit = "KMGT";
   while ((size /= 1024) >= 1024 && unit[1] != '\0') ++unit;
   return fmt::format("{:.1f} {}iB", size, *unit);
+}
+
+int report_gaps(Cli& cli, const Json& response) {
+  auto warnings = response.value("warnings", std::vector<std::string>());
+  if (const Json missing = response.value("missing", Json::array()); !missing.empty())
+    warnings.push_back("these members did not respond, and are left out: " + plain_text(missing));
+  if (const Json late = response.value("unconfirmed", Json::array()); !late.empty())
+    warnings.push_back("these members have not confirmed the change yet: " + plain_text(late));
+  for (const std::string& warning : warnings) cli.err << "warning: " << printable(warning) << '\n';
+  return warnings.empty() ? kCliOk : kCliIncomplete;
 }
 
 int print_ok(Cli& cli, const Json& response) {

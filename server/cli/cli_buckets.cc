@@ -6,7 +6,6 @@
 #include <ostream>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <map>
 #include <sstream>
 
@@ -63,12 +62,7 @@ Json find_usage(Cli& cli, const std::string& name) {
   // The default HTTP port may belong to another cluster than the given TCP port.
   if ((cli.explicitly_set.http_port || !cli.explicitly_set.tcp_port) &&
       cli_http_call(quiet, "GET", "/admin/usage", "", cli.timeout_ms, &usage) == kCliOk) {
-    if (const auto missing = usage.value("missing", std::vector<std::string>()); !missing.empty()) {
-      cli.err << printable(
-                     fmt::format("warning: these members did not respond, and are left out: {}",
-                                 fmt::join(missing, ", ")))
-              << '\n';
-    }
+    report_gaps(cli, usage);
     for (const Json& bucket : usage.at("buckets")) {
       if (bucket.at("name") == name) return bucket;
     }

@@ -42,6 +42,10 @@ std::string size_text(const Json& bytes);
 // unconfirmed members. Returns kCliIncomplete if there are any, and otherwise kCliOk.
 int print_ok(Cli& cli, const Json& response);
 
+// Prints the array `warnings` of a response, and the members that it lists as missing or
+// unconfirmed. Returns kCliIncomplete if there are any, and otherwise kCliOk.
+int report_gaps(Cli& cli, const Json& response);
+
 // Sends one HTTP request. Returns kCliOk with the response in `json`, or prints the error and
 // returns its exit status. If `no_response` is given and the node does not respond, the error is
 // stored there instead of being printed.
