@@ -139,4 +139,27 @@ TEST_CASE("http reply: bucket, readiness and admin responses") {
         R"({"ok":true,"action":"full_sync_triggered"})");
 }
 
+TEST_CASE("http reply: a key count is exact only if all nodes have counted in the last second") {
+  const auto usage_with_ages = [](uint64_t first_age_ms, uint64_t second_age_ms) {
+    Member member;
+    member.node = 1;
+    member.node_id = "n1";
+    MemberReports members{std::make_shared<Configuration>(
+        initial_configuration(std::string(16, 'c'), 8, {member}, BucketConfig{}))};
+    for (const NodeNumber node : {1u, 2u}) {
+      pb::UsageReport* usage = members.reports[node].mutable_usage();
+      usage->set_age_ms(node == 1 ? first_age_ms : second_age_ms);
+      pb::BucketUsageReport* share = usage->add_buckets();
+      share->set_bucket_id(members.configuration->bucket_names.begin()->second);
+      share->set_partitions(8);
+      share->set_is_exact(true);
+    }
+    return body_of(usage_response(members))["buckets"][0];
+  };
+  CHECK(usage_with_ages(999, 0)["exact"] == true);
+  CHECK(usage_with_ages(1000, 0)["exact"] == false);
+  CHECK(usage_with_ages(0, 6000)["exact"] == false);
+  CHECK(usage_with_ages(6000, 0)["age_ms"] == 6000);
+}
+
 }  // namespace vordb::io::http_reply_test
