@@ -190,6 +190,20 @@ uint32_t RedisConnection::push_command(const redis::Command* command, size_t byt
   return number;
 }
 
+void RedisConnection::record_key(const redis::Command& command, std::string_view key,
+                                 RedisCommand& pending) {
+  if (!session_.transaction) {
+    pending.key.assign(key);
+    if (command.procedure == redis::procedure::multi) transaction_key_.emplace();
+  } else if (command.procedure == redis::procedure::exec) {
+    pending.key = transaction_key_.value_or("");
+  } else if (command.procedure == redis::procedure::select) {
+    transaction_key_.reset();
+  } else if (transaction_key_ && transaction_key_->empty()) {
+    transaction_key_->assign(key);
+  }
+}
+
 void RedisConnection::start_command() {
   const redis::Arguments arguments = parser_.arguments();
   const redis::Command* const command = redis::find_command(arguments[0]);
@@ -204,12 +218,10 @@ void RedisConnection::start_command() {
     // The first key of a script follows its source and the number of keys.
     const size_t key_index =
         command->has(redis::Command::kScript) && command->on_key ? 3 : size_t(command->keys.first);
-    if (key_index != 0 && key_index < arguments.size()) {
-      // A transaction can select another database, whose readers alone may see the key.
-      if (!session_.transaction)
-        ring_.at(number).key.assign(arguments[key_index].substr(0, kMaxReportedKeyBytes));
-      has_used_database_ = true;
-    }
+    const bool has_key = key_index != 0 && key_index < arguments.size();
+    record_key(*command, has_key ? arguments[key_index].substr(0, kMaxReportedKeyBytes) : "",
+               ring_.at(number));
+    has_used_database_ |= has_key;
     has_checked_health_ |= command->procedure == redis::procedure::ping ||
                            command->procedure == redis::procedure::role;
   }

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <utility>
@@ -117,6 +118,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   bool awaits_key_counts();
   uint32_t number_of(uint32_t command_id) const;
   void start_command();
+  void record_key(const redis::Command& command, std::string_view key, RedisCommand& pending);
   uint32_t push_command(const redis::Command* command, size_t bytes);
   void fail_and_close(std::string_view error);
   bool is_backlogged() const;
@@ -131,6 +133,9 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   enum class KeyCounts : uint8_t { kNotRequested, kRequested, kAvailable };
   KeyCounts key_counts_ = KeyCounts::kNotRequested;  // for that command, if it is INFO
   RequestTiming job_timing_;  // of the slowest request of the jobs since one last finished
+  // The first key of the queued transaction, for the slow log. It is nullopt if the transaction may
+  // select another database, because only the readers of a key's database may see the key.
+  std::optional<std::string> transaction_key_;
   // A connection that closes after a health check, without having used a database, is a probe.
   bool has_checked_health_ = false;
   bool has_used_database_ = false;

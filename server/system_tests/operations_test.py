@@ -100,8 +100,10 @@ class OperationsTest(RedisTest):
         self.assertEqual(clients[0].call("CONFIG", "SET", "slowlog-log-slower-than", 0), b"OK")
         clients[0].call("CLIENT", "SETNAME", "worker")
         clients[0].call("INCR", "logged")
-        self.assertIn(([b"incr", b"logged"], b"worker"),
-                      [([word.lower() for word in each[3]], each[5]) for each in clients[0].call("SLOWLOG", "GET")])
+        self.send(clients[0], [["MULTI"], ["PING"], ["INCR", "first"], ["INCR", "second"], ["EXEC"], ["MULTI"], ["EXEC"]])
+        logged = [([word.lower() for word in each[3]], each[5]) for each in clients[0].call("SLOWLOG", "GET", -1)]
+        self.assertIn(([b"incr", b"logged"], b"worker"), logged)
+        self.assertEqual([words for words, _ in logged if words[0] == b"exec"], [[b"exec"], [b"exec", b"first"]])
         self.nodes[0].cli("slowlog", "--reset", "--threshold-ms", 60000)
         self.assertEqual(clients[0].call("SLOWLOG", "LEN"), 0)
 
@@ -129,7 +131,8 @@ class OperationsTest(RedisTest):
         (admin,) = self.start(1, "--admin-secret-file", secret_file, "--slow-request-ms", 0)
         admin.call("AUTH", "admin", secret_file.read_text().strip())
         admin.call("SET", "confidential", 1)
-        self.send(admin, [["MULTI"], ["SELECT", 2], ["SET", "elsewhere", 1], ["EXEC"]])
+        self.send(admin, [["MULTI"], ["SELECT", 2], ["SET", "elsewhere", 1], ["EXEC"],
+                          ["MULTI"], ["GET", "elsewhere"], ["SELECT", 0], ["EXEC"]])
         node = self.nodes[0]
         for name, grants, is_visible in ("watcher", ["monitor"], False), ("reader", ["monitor", "read:redis-0"], True):
             secret = node.cli("--secret-file", secret_file, "user", "create", name,
