@@ -63,8 +63,9 @@ struct Call {
   uint64_t lifetime_ms = 0;    // if not 0, `expires_at_ms` is set to this long after the start
   uint64_t expires_at_ms = 0;  // explicit expiration time, or 0 to use the bucket's TTL
   uint32_t attempts = 0;
-  bool spans_crash = false;  // a node crashed between two attempts
-  bool is_drained = false;   // got no response, and is no longer queued on any node
+  bool spans_crash = false;         // a node crashed between two attempts
+  bool is_drained = false;          // got no response, and is no longer queued on any node
+  bool has_missed_replica = false;  // a page of the listing reported a missing replica
   Span span;
   ClockBounds clock_bounds;  // `low_ms` at the start of the call, `high_ms` at its end
 

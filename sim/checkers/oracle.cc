@@ -229,6 +229,9 @@ void OracleDispatcher::on_listing(const Call& call, const std::vector<std::strin
   const Oracle& oracle = impl_->oracle_for(call.bucket);
   // In a cluster, a listing queries one owner per partition, which may lack recent writes.
   const bool exact = impl_->context.is_single_node() || call.is_audit;
+  // A dump relies on this: together, the replicas of the only site have every acknowledged write.
+  const bool is_complete =
+      exact || (call.all_replicas && !call.has_missed_replica && impl_->context.shape.sites == 1);
   // If the bucket is recreated between two pages, its keys map to other partitions and may repeat.
   const bool once = !impl_->buckets.may_have_changed(call);
   std::vector<bool> named(plan.keys, false);
@@ -244,7 +247,7 @@ void OracleDispatcher::on_listing(const Call& call, const std::vector<std::strin
   }
   for (uint32_t key = 0; key < plan.keys; ++key) {
     findings.record_check(Property::kKeyListingAccurate, named[key]);
-    if (!exact) continue;
+    if (!(named[key] ? exact : is_complete)) continue;
     if (named[key] ? oracle.listing_may_include(call, key) : oracle.listing_may_omit(call, key))
       continue;
     findings.record_violation(Property::kKeyListingAccurate,

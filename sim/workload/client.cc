@@ -216,6 +216,7 @@ void SimClient::finish_page(const ClientReply& reply) {
                             (reply.next ? ", next " + *reply.next : ""));
   }
   listed_keys_.insert(listed_keys_.end(), reply.items.begin(), reply.items.end());
+  call.has_missed_replica |= !reply.missing_replicas.empty();
   if (reply.next) {
     call.after = reply.next;
     is_waiting_ = false;

@@ -140,6 +140,8 @@ std::optional<DecodedResponse> decode_client_response(std::string_view bytes) {
   DecodedResponse decoded;
   decoded.request_id = response.request_id();
   ClientReply& reply = decoded.reply;
+  reply.missing_replicas.assign(response.missing_replicas().begin(),
+                                response.missing_replicas().end());
   switch (response.body_case()) {
     case pb::Response::kOk:
       reply.kind = ClientReply::Kind::kOk;
