@@ -44,6 +44,12 @@ void add_keys(ListingPart& part, KeyListReply&& reply) {
     part.keys.pop_back();
 }
 
+// Makes the other replicas list their keys too, from the next attempt on.
+void scan_all_replicas(ListingPart& part, NodeNumber self) {
+  part.scans_only_locally = false;
+  std::erase_if(part.responders, [&](NodeNumber node) { return node != self; });
+}
+
 // A listing reads only this site's replicas, so it lacks the writes that have not arrived there.
 void add_other_sites(ListingState& listing, const std::vector<NodeNumber>& unsynced_owners,
                      const Turn& turn) {
@@ -119,6 +125,11 @@ void KeyLister::request_next_parts(OpId op, std::string after) {
     child.operation = Operation::kListKeys;
     child.placement = {listing.replication_n, uint16_t(listing.next_partition++)};
     child.now_ms = pending.now_ms;
+    if (listing.wants_all_replicas && listing.replicas_agree) {
+      const OwnerSets sets = OwnerSets::of(turn.configuration, child.placement, turn.site.id);
+      part.scans_only_locally = (sets.bit(turn.node) & sets.owners & sets.members) != 0 &&
+                                !should_avoid_local(child.placement);
+    }
     child.part = Box<ListingPart>(std::move(part));
     const OpId child_op = shared.requests.insert(std::move(child));
     state_of(op).listing->parts.push_back(child_op);
@@ -142,17 +153,7 @@ void KeyLister::request_part(OpId op) {
   list.after = part.after;
   list.limit = part.limit;
   list.now_ms = pending.now_ms;
-  if (listing.wants_all_replicas) {
-    // An early retry would only add work for an owner that is slow.
-    part.retry_us = turn.env.clock.monotonic_us() + timeout_us(Operation::kListKeys, turn) / 4;
-    if (part.attempts <= kMaxAttempts) ++part.attempts;  // saturates, to avoid an overflow
-    if (try_complete_part(op)) return;
-    for (const NodeNumber node : sets.nodes) {
-      if ((sets.bit(node) & sets.owners & sets.members) != 0 && !has_node(part.responders, node))
-        turn.outbox.push_back(to_owner(node, list, turn));
-    }
-    return;
-  }
+  if (listing.wants_all_replicas) return request_at_replicas(op, std::move(list));
   if (listing.needs_home) return request_at_home(op, std::move(list));
   const bool self_last = should_avoid_local(pending.placement);
   NodeNumber to = choose_replica(sets, sets.owners, part.tried_owners, self_last, turn);
@@ -180,27 +181,52 @@ void KeyLister::request_at_home(OpId op, KeyList&& list) {
   if (to != 0) turn.outbox.push_back(to_owner(to, std::move(list), turn));
 }
 
+void KeyLister::request_at_replicas(OpId op, KeyList&& list) {
+  ListingPart& part = *state_of(op).part;
+  const OwnerSets sets = OwnerSets::of(turn.configuration, list.placement, turn.site.id);
+  // An early retry would only add work for an owner that is slow.
+  part.retry_us = turn.env.clock.monotonic_us() + timeout_us(Operation::kListKeys, turn) / 4;
+  if (part.scans_only_locally && part.attempts > 0 && !has_node(part.responders, turn.node))
+    scan_all_replicas(part, turn.node);
+  if (part.attempts <= kMaxAttempts) ++part.attempts;  // saturates, to avoid an overflow
+  if (try_complete_part(op)) return;
+  for (const NodeNumber node : sets.nodes) {
+    if ((sets.bit(node) & sets.owners & sets.members) == 0 || has_node(part.responders, node))
+      continue;
+    list.limit = part.scans_only_locally && node != turn.node ? 0 : part.limit;
+    turn.outbox.push_back(to_owner(node, list, turn));
+  }
+}
+
 // Adds one owner's response to a part of a listing on all replicas.
 void KeyLister::merge_replica_reply(KeyListReply&& reply) {
   const RequestState& pending = state_of(reply.op);
   ListingPart& part = *state_of(reply.op).part;
   const NodeNumber node = node_or_self(reply.node, turn);
   if (OwnerSets::of(turn.configuration, pending.placement, turn.site.id).bit(node) == 0 ||
-      has_node(part.responders, node))
+      has_node(part.responders, node) || (reply.is_clock_only() && !part.scans_only_locally))
     return;
   const OpId op = reply.op;
+  ListingState& listing = *state_of(part.listing).listing;
   if (!reply.error) {
     if (std::exchange(part.clock_hash, reply.clock_hash) != reply.clock_hash &&
         !part.responders.empty())
-      state_of(part.listing).listing->replicas_agree = false;
+      listing.replicas_agree = false;
     part.responders.push_back(node);
-    add_other_sites(*state_of(part.listing).listing, reply.unsynced_owners, turn);
+    add_other_sites(listing, reply.unsynced_owners, turn);
     add_keys(part, std::move(reply));
   } else if (reply.error->code == ErrorCode::kBucketNotFound && node == turn.node) {
     // This node's own configuration lacks the bucket, so no other reply can help.
     return end_listing(part.listing, ClientReply::from_error(*std::move(reply.error)));
   } else if (!has_node(part.failed_nodes, node)) {
     part.failed_nodes.push_back(node);
+  }
+  if (part.scans_only_locally &&
+      (has_node(part.responders, turn.node) ? !listing.replicas_agree
+                                            : has_node(part.failed_nodes, turn.node))) {
+    scan_all_replicas(part, turn.node);
+    part.attempts = 0;
+    return request_part(op);
   }
   try_complete_part(op);
 }
@@ -214,6 +240,7 @@ bool KeyLister::try_complete_part(OpId op) {
   // A cluster with fewer members than R can still list the bucket.
   const size_t needed = std::clamp<size_t>(sets.max_quorum(), 1, listing.min_responses);
   if (part.responders.size() < needed) return false;
+  if (part.scans_only_locally && !has_node(part.responders, turn.node)) return false;
   std::vector<NodeNumber> missing;
   for (const NodeNumber node : sets.nodes) {
     if ((sets.bit(node) & sets.owners & sets.members) == 0 || has_node(part.responders, node) ||

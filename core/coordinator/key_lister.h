@@ -3,8 +3,11 @@
 // multi-node cluster, several parts run concurrently.
 //
 // Each part reads from one owner, with failover to the next, or with `all_replicas` from all
-// reachable owners. The work per page is bounded, so a page that is not the last one may be short
-// or even empty. Owners report how many deleted and expired keys they scanned (`skipped_keys`) and,
+// reachable owners. In the latter case, a local replica lists the keys alone if the others report
+// the same clock, much like the digest reads of Apache Cassandra.
+//
+// The work per page is bounded, so a page that is not the last one may be short or even empty.
+// Owners report how many deleted and expired keys they scanned (`skipped_keys`) and,
 // if they reached their work limit, the last key that they scanned (`stopped_after`).
 #pragma once
 
@@ -30,6 +33,7 @@ class KeyLister : Component {
  private:
   void request_next_parts(OpId op, std::string after);
   void request_at_home(OpId op, KeyList&& list);
+  void request_at_replicas(OpId op, KeyList&& list);
   void merge_replica_reply(KeyListReply&& reply);
   bool try_complete_part(OpId op);
   void collect_parts(OpId op);

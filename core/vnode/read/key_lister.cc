@@ -42,6 +42,8 @@ void KeyLister::begin(KeyList list) {
   vnode.time.observe_read(list.now_ms, turn.env.clock.now());
   list.now_ms = vnode.time.last().ms();
   ListTask task;
+  // The scan can miss a mutation that is merged while it runs.
+  task.clock_hash = digest_of_fields(vnode.durable.clock_without_voids()).first;
   task.from = list.after.empty() ? bucket_begin(list.bucket) : key_end(list.bucket, list.after);
   task.list = std::move(list);
   scan(std::move(task), /*read_result=*/nullptr);
@@ -74,6 +76,8 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
       reply.error = bucket ? corrupt_partition() : bucket_deleted();
       break;
     }
+    reply.more = task.list.limit == 0;
+    if (reply.more) break;
     const auto request = [&] {
       ReadRequest page = range_read(Table::kEntries, task.from, bucket_end(task.list.bucket));
       page.limit_records = uint32_t(turn.env.knobs.vnode.list_page_records);
@@ -124,7 +128,7 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
   });
   reply.skipped_keys = task.scanned_keys - uint32_t(task.keys.size());
   reply.keys = std::move(task.keys);
-  reply.clock_hash = digest_of_fields(vnode.durable.clock_without_voids()).first;
+  reply.clock_hash = task.clock_hash;
   if (!task.needs_durable_hlc) return reply_to(task.list, std::move(reply));
   open_group().delayed_replies.push_back(
       {to_coordinator(vnode.self.node, task.list, std::move(reply))});

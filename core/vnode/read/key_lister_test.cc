@@ -1,4 +1,4 @@
-// Tests the errors of a key listing on one owner.
+// Tests a key listing on one owner.
 #include <doctest/doctest.h>
 
 #include "core/vnode/testing/vnode_harness.h"
@@ -10,7 +10,32 @@ TEST_CASE("listing: a bucket that the owner does not know yet is not reported as
   // A bucket's ID is the epoch of the configuration that created it.
   constexpr BucketId kFutureBucket = 1'000'000;
   CHECK_FALSE(harness.keys(/*node=*/1, kFutureBucket));
-  CHECK(harness.last_listing_error == ErrorCode::kNotReady);  // which the coordinator retries
+  CHECK(harness.last_listing.error->code == ErrorCode::kNotReady);  // which is retried
+}
+
+TEST_CASE("listing: the clock in the response lacks the writes that the scan has missed") {
+  VnodeHarness harness(/*nodes=*/1);
+  harness.disk(1).async_reads = true;
+  const auto clock_hash = [&] {
+    const OpId op = harness.begin_listing(1, /*limit=*/0);
+    REQUIRE(harness.last_listing.op == op);  // without a read
+    REQUIRE(harness.last_listing.is_clock_only());
+    return harness.last_listing.clock_hash;
+  };
+  harness.put(1, "early", "v");
+  harness.run_until_idle(1);
+  const uint64_t before = clock_hash();
+  harness.begin_listing(1, /*limit=*/10);
+  std::vector<DiskEvent> reads = harness.disk(1).take_reads();
+  harness.put(1, "late", "v");
+  harness.flush(1);
+  harness.complete_reads(1);
+  harness.flush(1);
+  while (harness.disk(1).pending_batches() > 0) harness.make_one_durable(1);
+  REQUIRE(clock_hash() != before);
+  for (DiskEvent& read : reads) harness.deliver_disk_event(1, std::move(read));
+  CHECK(harness.last_listing.keys == std::vector<std::string>{"early"});
+  CHECK(harness.last_listing.clock_hash == before);
 }
 
 }  // namespace vordb::sim::key_lister_test

@@ -55,8 +55,9 @@ struct ListTask {
   uint32_t scanned_keys = 0;  // including deleted and expired ones
   uint64_t scanned_key_bytes = 0;
   KeyState header;  // the header entries of `last_key` read so far, if its type has a header
+  uint64_t clock_hash = 0;  // see KeyListReply
   VORDB_FIELDS(ListTask, list, from, keys, needs_durable_hlc, last_key, scanned_keys,
-               scanned_key_bytes, header)
+               scanned_key_bytes, header, clock_hash)
 };
 
 // Like ParkedTasks, but also finds a read of a whole key, so that further reads can share it.

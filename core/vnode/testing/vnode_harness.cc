@@ -139,8 +139,7 @@ void VnodeHarness::collect_replies(Node& node) {
     } else if (auto* read = std::get_if<KeyReadReply>(&envelope.message)) {
       responses_[read->op] = {read->error ? nullptr : read->state, read->context};
     } else if (auto* list = std::get_if<KeyListReply>(&envelope.message)) {
-      if (list->error) last_listing_error = list->error->code;
-      listings_[list->op] = list->error ? std::nullopt : std::optional(std::move(list->keys));
+      last_listing = std::move(*list);
     }
   }
   node.outbox.clear();
@@ -683,16 +682,22 @@ int64_t VnodeHarness::counter_value(NodeNumber node, const std::string& key, Buc
   return sum.saturated_value();
 }
 
-std::optional<std::vector<std::string>> VnodeHarness::keys(NodeNumber node, BucketId bucket) {
+OpId VnodeHarness::begin_listing(NodeNumber node, uint32_t limit, BucketId bucket) {
   KeyList list;
   list.op = next_op_++;
   list.placement = kPlacement;
   list.bucket = bucket;
-  list.limit = UINT32_MAX;
+  list.limit = limit;
   list.now_ms = at(node).clock.now_ms;
   const OpId op = list.op;
   step(node, [&](vnode::Vnode& v, vnode::Turn& turn) { v.step(std::move(list), turn); });
-  return listings_.extract(op).mapped();
+  return op;
+}
+
+std::optional<std::vector<std::string>> VnodeHarness::keys(NodeNumber node, BucketId bucket) {
+  const OpId op = begin_listing(node, UINT32_MAX, bucket);
+  VORDB_ASSERT(last_listing.op == op, "the listing waits for the disk");
+  return last_listing.error ? std::nullopt : std::optional(last_listing.keys);
 }
 
 VnodeHarness::TokenPtr VnodeHarness::causal_token(NodeNumber node, const std::string& key,

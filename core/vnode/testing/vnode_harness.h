@@ -91,7 +91,9 @@ class VnodeHarness {
   int64_t counter_value(NodeNumber node, const std::string& key, BucketId bucket = kDefaultCounter);
   // The keys of a bucket; nullopt if the listing was rejected.
   std::optional<std::vector<std::string>> keys(NodeNumber node, BucketId bucket = kDefaultLww);
-  std::optional<ErrorCode> last_listing_error;
+  // Starts a listing that may have to wait for the disk.
+  OpId begin_listing(NodeNumber node, uint32_t limit, BucketId bucket = kDefaultLww);
+  KeyListReply last_listing;
   // The causal token that a read of the key returns; null if the read was rejected.
   TokenPtr causal_token(NodeNumber node, const std::string& key, BucketId bucket);
   // The live elements on this node, regardless of whether the key has expired.
@@ -215,7 +217,6 @@ class VnodeHarness {
   std::map<OpId, uint64_t> ack_timestamps_;
   std::set<std::pair<OpId, NodeNumber>> replica_acks_;
   std::map<OpId, ReadResponse> responses_;
-  std::map<OpId, std::optional<std::vector<std::string>>> listings_;
   OpId next_op_ = 1;
   uint64_t latest_ms_ = 0;  // the highest wall time of any node
 };
