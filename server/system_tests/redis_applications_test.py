@@ -4,6 +4,7 @@ import collections
 import itertools
 import re
 import shutil
+import ssl
 import time
 import unittest
 
@@ -11,7 +12,7 @@ import django.conf
 import limits
 import redis
 
-from harness import SOURCE_DIR, free_port, run, wait_until
+from harness import BIN_DIR, SOURCE_DIR, free_port, run, wait_until
 from redis_cluster_test import RETRY
 from redis_harness import RedisTest, Workers
 
@@ -30,13 +31,19 @@ echo $views;
 class ApplicationTest(RedisTest):
     def start(self, size=3):
         """Returns the port of HAProxy, with the configuration that the guide describes."""
-        self.nodes, port = self.start_cluster(size), free_port()
+        self.nodes = self.start_cluster(size)
+        return self.start_haproxy()
+
+    def start_haproxy(self, ca_file=None):
+        port = free_port()
         text = (SOURCE_DIR / "deploy/haproxy/haproxy.cfg").read_text().replace("127.0.0.1:6379", f"127.0.0.1:{port}")
         text = re.sub(r"  server .*\n", "", text) + "".join(
             f"  server {node.name} 127.0.0.1:{node.redis_port} port {node.http_port}\n" for node in self.nodes)
         (self.directory / "haproxy.cfg").write_text(text)
-        self.spawn("haproxy", "/usr/sbin/haproxy", "-db", "-f", self.directory / "haproxy.cfg")
-        wait_until("HAProxy is ready", lambda: self.connect(port).call("PING") == b"PONG")
+        self.spawn("haproxy", "/usr/sbin/haproxy", "-db", "-f", self.directory / "haproxy.cfg",
+                   env={"VORDB_CA_FILE": ca_file} if ca_file else {})
+        tls = ssl.create_default_context(cafile=ca_file) if ca_file else None
+        wait_until("HAProxy is ready", lambda: self.connect(port, tls=tls).call("PING") == b"PONG")
         return port
 
     def run_during_restarts(self, workers, work):
@@ -54,6 +61,17 @@ class ApplicationTest(RedisTest):
             self.nodes[1 - lost].kill()
             for node in self.nodes:
                 shutil.rmtree(node.data_dir)
+
+    def test_nodes_with_tls_pass_the_health_check(self):
+        run(BIN_DIR / "vordb-cli", "cert", "create", self.directory / "tls", "localhost")
+        ca_file = self.directory / "tls/ca.crt"
+        self.nodes = [self.make_node("node", "--tls-cert-file", "tls/node.crt", "--tls-key-file", "tls/node.key")]
+        self.nodes[0].start()
+        tls = ssl.create_default_context(cafile=ca_file)
+        wait_until("the node is ready", lambda: self.connect(self.nodes[0].redis_port, tls=tls).call("PING") == b"PONG")
+        port = self.start_haproxy(ca_file)
+        time.sleep(1)  # HAProxy uses a server until its first check has failed
+        self.assertEqual(self.connect(port, tls=tls).call("INCR", "n"), 1)
 
     def test_django_counts_each_increment_once(self):
         django.conf.settings.configure(CACHES={"default": {
