@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <numeric>
 
 #include "core/api/selection.h"
 #include "core/base/assert.h"
@@ -43,14 +44,13 @@ OwnerMask minimal_quorum(const QuorumState& quorum, OwnerMask candidates, const 
 }
 
 // An owner counts as unreachable if it is suspected, has returned an error, or has not responded
-// within half of the timeout.
+// within half of the time that remained when it was asked.
 bool awaits_reachable_owner(const RequestState& pending, const Turn& turn) {
   const QuorumState& quorum = *pending.quorum;
   const OwnerMask done =
       quorum.responders | quorum.tried_owners | suspected_replicas(quorum.sets, turn);
   return (quorum.sets.owners & quorum.sets.members & ~done) != 0 &&
-         turn.env.clock.monotonic_us() + timeout_us(pending.operation, turn) / 2 <
-             pending.deadline_us;
+         turn.env.clock.monotonic_us() < quorum.all_replicas_until_us;
 }
 
 bool awaits_executor(const QuorumState& quorum) {
@@ -180,7 +180,11 @@ void Reader::begin_quorum_read(OpId op) {
   quorum.write_back_if_no_op.clear();
   quorum.write_back_always.clear();
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
-  if (quorum.wants_all_replicas) return send_reads(op, quorum.sets.members);
+  if (quorum.wants_all_replicas) {
+    quorum.all_replicas_until_us =
+        std::midpoint(turn.env.clock.monotonic_us(), pending.deadline_us);
+    return send_reads(op, quorum.sets.members);
+  }
   OwnerMask to = preferred_quorum(quorum, turn);
   if (pending.reserved_bytes > turn.options.max_bytes_in_flight / kLargeReadDivisor)
     to = minimal_quorum(quorum, to, turn);
@@ -324,7 +328,10 @@ bool Reader::try_merge_reads(OpId op) {
     return false;
   if (quorum.mutation && quorum.mutation->has_read_first)
     return NodeContextTracker(*this).try_complete_read_first(op);
-  if (quorum.wants_all_replicas && awaits_reachable_owner(pending, turn)) return false;
+  if (quorum.wants_all_replicas && awaits_reachable_owner(pending, turn)) {
+    quorum.retry_us = std::min(quorum.retry_us, quorum.all_replicas_until_us);
+    return false;
+  }
   const CausalToken* causal_context = quorum.causal_context.get();
   if (causal_context && causal_context->placement == pending.placement &&
       !quorum.merged_token.past.covers(causal_context->past)) {

@@ -370,6 +370,24 @@ TEST_CASE(
   CHECK(harness.reply(client).missing_replicas == missing);
 }
 
+TEST_CASE("coordinator: a read of all replicas that starts late still waits for them") {
+  Harness harness({1, 2, 3});
+  ClientRequest request = harness.request(Operation::kGet, "lww 1,1");
+  request.all_replicas = true;
+  const ClientId client = harness.submit(request);
+  // This response makes the read reserve bytes and start again.
+  KeyReadReply size_only = harness.read_reply(harness.take<KeyRead>(1), 1);
+  size_only.required_bytes = 1 << 20;
+  harness.advance_ms(2000);
+  harness.drop_all();
+  harness.deliver(size_only);
+  harness.respond_to_read(1);
+  CHECK_FALSE(harness.has_reply(client));
+  harness.respond_to_read(2);
+  harness.advance_ms(600);
+  CHECK(harness.reply(client).missing_replicas == std::vector<std::string>{"node3"});
+}
+
 TEST_CASE("coordinator: a listing of all replicas returns their union, and needs a read quorum") {
   Harness harness({2, 3, 4});
   ClientRequest request = harness.request(Operation::kListKeys, "lww 2,2");

@@ -61,6 +61,7 @@ struct QuorumState {
   bool is_checking_set_exists = false;  // whether it is checking that a set exists (probe_set())
   bool needs_read = false;              // whether a quorum read precedes the mutation (C16, D19)
   bool wants_all_replicas = false;      // whether the read waits for every reachable owner
+  uint64_t all_replicas_until_us = 0;   // the monotonic time at which that wait ends
   bool may_read_whole_key = true;       // false once a Redis key proved too large to read in full
 
   HomeRoute home;  // for a Redis request: the owner that must execute it
@@ -141,11 +142,11 @@ struct QuorumState {
   uint64_t retry_us = UINT64_MAX;  // the monotonic time at which the current stage is retried
   uint8_t retry_round = 0;         // the number of retries so far, for exponential backoff
   VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_checking_set_exists,
-               needs_read, wants_all_replicas, may_read_whole_key, home, read, causal_context,
-               mutation, redis_read, tried_owners, responders, responses, merged_token, error,
-               subkeys, senders, entry_holders, acked_senders, mutator, mutation_holders,
-               was_resent, ignore_acks, write_back_if_no_op, write_back_always, dot, reply,
-               observation, retry_us, retry_round)
+               needs_read, wants_all_replicas, all_replicas_until_us, may_read_whole_key, home,
+               read, causal_context, mutation, redis_read, tried_owners, responders, responses,
+               merged_token, error, subkeys, senders, entry_holders, acked_senders, mutator,
+               mutation_holders, was_resent, ignore_acks, write_back_if_no_op, write_back_always,
+               dot, reply, observation, retry_us, retry_round)
 };
 
 // The state of a key listing (key_lister.h). Each partition is a separate operation (ListingPart).
