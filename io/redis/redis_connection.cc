@@ -28,6 +28,18 @@ bool looks_like_http(std::string_view name) {
   return redis::matches_keyword(name, "post") || redis::matches_keyword(name, "host:");
 }
 
+// The arguments need not be valid.
+std::optional<std::string_view> find_first_key(const redis::Command& command,
+                                               redis::Arguments arguments) {
+  if (const size_t index = uint8_t(command.keys.first); index != 0)
+    return index < arguments.size() ? std::optional(arguments[index]) : std::nullopt;
+  std::string error;
+  const redis::Command* const resolved = redis::resolve_command(arguments, &error);
+  if (!resolved) return std::nullopt;
+  const std::vector<std::string_view> keys = redis::keys_of(*resolved, arguments);
+  return keys.empty() ? std::nullopt : std::optional(keys[0]);
+}
+
 RequestStatus status_of_reply(std::string_view reply) {
   if (reply == "$-1\r\n" || reply == "_\r\n") return RequestStatus::kNotFound;
   if (!redis::is_error(reply)) return RequestStatus::kOk;
@@ -215,13 +227,9 @@ void RedisConnection::start_command() {
   }
   const uint32_t number = push_command(command, parser_.consumed_bytes());
   if (command) {
-    // The first key of a script follows its source and the number of keys.
-    const size_t key_index =
-        command->has(redis::Command::kScript) && command->on_key ? 3 : size_t(command->keys.first);
-    const bool has_key = key_index != 0 && key_index < arguments.size();
-    record_key(*command, has_key ? arguments[key_index].substr(0, kMaxReportedKeyBytes) : "",
-               ring_.at(number));
-    has_used_database_ |= has_key;
+    const std::optional<std::string_view> key = find_first_key(*command, arguments);
+    record_key(*command, key.value_or("").substr(0, kMaxReportedKeyBytes), ring_.at(number));
+    has_used_database_ |= key || command->has(redis::Command::kScript);
     has_checked_health_ |= command->procedure == redis::procedure::ping ||
                            command->procedure == redis::procedure::role;
   }

@@ -100,10 +100,12 @@ class OperationsTest(RedisTest):
         self.assertEqual(clients[0].call("CONFIG", "SET", "slowlog-log-slower-than", 0), b"OK")
         clients[0].call("CLIENT", "SETNAME", "worker")
         clients[0].call("INCR", "logged")
-        self.send(clients[0], [["MULTI"], ["PING"], ["INCR", "first"], ["INCR", "second"], ["EXEC"], ["MULTI"], ["EXEC"]])
+        self.send(clients[0], [["MULTI"], ["PING"], ["INCR", "first"], ["INCR", "second"], ["EXEC"], ["MULTI"], ["EXEC"],
+                               ["EVAL", "return 1", 0, "value"], ["SINTERCARD", 1, "set"], ["MEMORY", "USAGE", "sized"]])
         logged = [([word.lower() for word in each[3]], each[5]) for each in clients[0].call("SLOWLOG", "GET", -1)]
         self.assertIn(([b"incr", b"logged"], b"worker"), logged)
         self.assertEqual([words for words, _ in logged if words[0] == b"exec"], [[b"exec"], [b"exec", b"first"]])
+        self.assertEqual({words[1] for words, _ in logged if len(words) > 1}, {b"logged", b"first", b"set", b"sized"})
         self.nodes[0].cli("slowlog", "--reset", "--threshold-ms", 60000)
         self.assertEqual(clients[0].call("SLOWLOG", "LEN"), 0)
 
