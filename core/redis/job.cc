@@ -13,6 +13,9 @@ constexpr size_t kMaxRoundRequests = 256;
 constexpr size_t kRoundReplyBytes = 8 << 20;
 constexpr size_t kSmallReplyBytes = 1 << 10;
 constexpr size_t kSmallResultBytes = 1 << 20;
+// A command counts as at least one member, so this also bounds the commands of a batch.
+constexpr size_t kMaxBatchMembers = kMaxProgramMembers / 2;
+constexpr size_t kMaxBatchBytes = 256 << 10;
 
 // Only a client whose node is shutting down can still receive this reply.
 ClientReply cancelled_reply() {
@@ -40,9 +43,30 @@ Job::Job(Session& owner, uint32_t id, const Command& command, std::string_view e
   scope_ = session.scope_of(command, arguments_);
 }
 
+bool is_small_write(const Command& command, Arguments arguments) {
+  return command.has(Command::kWrites) && Session::is_single_request(command, arguments) &&
+         !writes_and_returns_value(command, arguments);
+}
+
+bool Job::try_batch(uint32_t id, const Command& command, Arguments arguments,
+                    std::string_view encoded) {
+  if (is_started_ || !scope_.key || !is_small_write(command, arguments)) return false;
+  if (batch_.empty() && !is_small_write(command_, arguments_)) return false;
+  const size_t members = (batch_.empty() ? member_count(command_, arguments_) : batched_members_) +
+                         member_count(command, arguments);
+  if (members > kMaxBatchMembers ||
+      std::max(batch_.size(), encoded_.size()) + encoded.size() > kMaxBatchBytes)
+    return false;
+  if (batch_.empty()) batch_ = encoded_;
+  batch_ += encoded;
+  batched_ids_.push_back(id);
+  batched_members_ = members;
+  return true;
+}
+
 void Job::run() {
   if (std::exchange(is_started_, true)) return std::exchange(waiting_, {}).resume();
-  task_ = execute(command_, arguments_);
+  task_ = batch_.empty() ? execute(command_, arguments_) : run_batch(*this, batch_);
 }
 
 Task Job::yield() { co_await Round(*this); }

@@ -1,6 +1,9 @@
 // A job executes one Redis command that cannot be sent to the coordinator as a single request, such
 // as MGET or PING. It runs the coroutine that implements the command (Command::procedure). The
 // coroutine may send a batch of requests, suspend until all replies have arrived, and repeat.
+//
+// While a job for a small write waits for its turn, it collects the pipelined writes that follow on
+// the same key. Such a *batch* becomes one request.
 #pragma once
 
 #include <coroutine>
@@ -39,6 +42,12 @@ class Job {
   // ---- called by the session
   const uint32_t command_id;
   const CommandScope& scope() const { return scope_; }
+  // The commands that follow the first one in a batch. `output` then has a reply for each.
+  const std::vector<uint32_t>& batched_ids() const { return batched_ids_; }
+  // Adds a command on the job's key to its batch, unless the job has started or is full, or either
+  // is not a small write.
+  bool try_batch(uint32_t id, const Command& command, Arguments arguments,
+                 std::string_view encoded);
   // Starts the coroutine, or resumes it if is_ready().
   void run();
   void store_reply(size_t index, ClientReply&& reply);
@@ -47,7 +56,9 @@ class Job {
   bool is_ready() const { return waiting_ && missing_replies_ == 0; }
   bool is_done() const { return task_.is_done(); }
   // The approximate memory usage of the job.
-  uint64_t held_bytes() const { return encoded_.size() + input_bytes + result_bytes(); }
+  uint64_t held_bytes() const {
+    return encoded_.size() + batch_.size() + input_bytes + result_bytes();
+  }
 
   // ---- used by the coroutines, each of which appends exactly one RESP reply to `output`
   Session& session;
@@ -97,6 +108,9 @@ class Job {
   ArgumentList arguments_;
   CommandScope scope_;
   bool is_started_ = false;
+  std::string batch_;  // all commands of a batch, encoded
+  std::vector<uint32_t> batched_ids_;
+  size_t batched_members_ = 0;  // the sum of member_count() over `batch_`
   std::vector<ClientRequest> requests_;
   std::vector<std::string> buckets_;  // the bucket of each request in the current round
   std::vector<ClientReply> replies_;
@@ -106,6 +120,11 @@ class Job {
   std::coroutine_handle<> waiting_;  // the suspended coroutine, or null
   Task task_;
 };
+
+// Whether the command is a write on one key with a small reply, which can be part of a batch.
+bool is_small_write(const Command& command, Arguments arguments);
+// Runs the encoded small writes, which must have the same key, and appends a reply for each.
+Task run_batch(Job& job, std::string_view commands);
 
 // The reply to health checks, which load balancers send, from a node that is not ready.
 inline constexpr std::string_view kNotReadyError =

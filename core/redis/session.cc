@@ -6,6 +6,7 @@
 
 #include "core/api/redis_database.h"
 #include "core/cluster/access/authorization.h"
+#include "core/cluster/config/ring.h"
 #include "core/redis/job.h"
 #include "core/types/redis/commands/program.h"
 #include "core/types/redis/script/script.h"
@@ -15,6 +16,8 @@ namespace vordb::redis {
 namespace {
 
 constexpr size_t kMaxJobs = 64;
+// A pair such as INCR and EXPIRE gains nothing from a batch.
+constexpr uint16_t kWritesBeforeBatching = 3;
 // The limit on jobs, and on writes in flight, whose replies may be large.
 constexpr size_t kMaxLargeReplies = 16;
 // This many fields of the maximum size fit into the memory that an owner allows for one write.
@@ -156,14 +159,36 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
     return host.respond(command_id, "+QUEUED\r\n");
   }
   const bool must_wait = !jobs_.empty() && conflicts(scope_of(*command, arguments), jobs_.end());
+  if (must_wait && try_batch(command_id, *command, arguments, encoded)) return;
   if (!must_wait && is_single_request(*command, arguments) &&
-      !(command->has(Command::kWrites) && must_create_database())) {
+      !(command->has(Command::kWrites) &&
+        (must_create_database() || record_pipelined_write(*command, arguments)))) {
     ++single_requests_;
     if (writes_and_returns_value(*command, arguments)) large_reply_tags_.push_back(command_id << 1);
     return host.submit(command_id << 1, key_request(*command, arguments, std::string(encoded)));
   }
   jobs_.emplace_back(*this, command_id, *command, encoded);
   if (!must_wait) advance(std::prev(jobs_.end()));
+}
+
+bool Session::try_batch(uint32_t command_id, const Command& command, Arguments arguments,
+                        std::string_view encoded) {
+  const CommandScope scope = scope_of(command, arguments);
+  const auto last = std::find_if(jobs_.rbegin(), jobs_.rend(),
+                                 [&](const Job& job) { return job.scope().conflicts_with(scope); });
+  return scope.key && last->try_batch(command_id, command, arguments, encoded);
+}
+
+bool Session::record_pipelined_write(const Command& command, Arguments arguments) {
+  // Only the coordinator of a single node runs the writes of a connection to a key concurrently.
+  if (single_requests_ == 0 || host.configuration().members.size() == 1 ||
+      !is_small_write(command, arguments))
+    return false;
+  const uint64_t hash = cluster::ring_hash(/*bucket=*/0, first_key(command, arguments));
+  RecentKey& recent = recent_keys_[hash % recent_keys_.size()];
+  if (const auto tag = uint16_t(hash >> 48); recent.tag != tag) recent = {tag, 0};
+  recent.writes = (recent.writes + 1) % kWritesBeforeBatching;
+  return recent.writes == 0;
 }
 
 bool Session::try_start_cached_script(uint32_t command_id, const Command& command,
@@ -222,8 +247,11 @@ void Session::advance(std::list<Job>::iterator job) {
   }
   const uint32_t command_id = job->command_id;
   const std::string output = std::move(job->output);
+  const std::vector<uint32_t> batched_ids = job->batched_ids();
   jobs_.erase(job);
-  host.respond(command_id, output);
+  std::string_view replies = output;
+  host.respond(command_id, batched_ids.empty() ? replies : take_reply(replies));
+  for (const uint32_t id : batched_ids) host.respond(id, take_reply(replies));
 }
 
 void Session::respond_error(uint32_t command_id, std::string_view error) {

@@ -8,6 +8,7 @@
 // commands conflict unless both are read-only, or each is confined to one key and the keys differ.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <list>
 #include <map>
@@ -116,6 +117,12 @@ class Session {
   bool try_start_cached_script(uint32_t command_id, const Command& command, Arguments arguments);
   void cache_script(std::string_view source);
   void respond_error(uint32_t command_id, std::string_view error);
+  // Adds the command to the last job that it must follow, if that forms a batch (job.h).
+  bool try_batch(uint32_t command_id, const Command& command, Arguments arguments,
+                 std::string_view encoded);
+  // Counts a pipelined write. Returns true if it should become a job, because further writes to its
+  // key are likely to follow and can then form a batch.
+  bool record_pipelined_write(const Command& command, Arguments arguments);
   // Whether one of the jobs before `end` conflicts with `scope`.
   bool conflicts(const CommandScope& scope, std::list<Job>::iterator end);
   // Starts or resumes the job, and sends its reply if it finishes.
@@ -133,6 +140,11 @@ class Session {
   // odd tags, and other requests use even ones.
   std::map<uint32_t, std::pair<Job*, size_t>> job_requests_;
   uint32_t next_job_tag_ = 1;
+  struct RecentKey {
+    uint16_t tag = 0;  // part of the key's hash
+    uint16_t writes = 0;
+  };
+  std::array<RecentKey, 32> recent_keys_;  // of pipelined writes, indexed by hash
 };
 
 // Returns the Redis error message for a failed request. Its first word is the error code.

@@ -1,6 +1,7 @@
 // MULTI, EXEC and DISCARD. The commands of a transaction on one key run as one request, and so are
 // atomic on the owner that executes them. If they exceed the limits of a request, the transaction
-// fails without effect. Any other transaction runs like a pipeline.
+// fails without effect. Any other transaction runs like a pipeline. A batch of pipelined writes
+// (job.h) runs like a transaction on one key, but need not be atomic.
 #include <algorithm>
 #include <utility>
 
@@ -38,12 +39,12 @@ struct QueuedCommand {
 };
 using Queue = std::span<const QueuedCommand>;
 
-std::vector<QueuedCommand> decode_queue(const Transaction& transaction) {
+std::vector<QueuedCommand> decode_queue(std::string_view commands, size_t count) {
   std::vector<QueuedCommand> queue;
-  queue.reserve(transaction.count);
+  queue.reserve(count);
   std::string unused_error;
   ArgumentList arguments;
-  for (std::string_view rest = transaction.commands; !rest.empty();) {
+  for (std::string_view rest = commands; !rest.empty();) {
     const std::string_view before = rest;
     arguments.clear();
     take_command(rest, &arguments);
@@ -281,7 +282,7 @@ Task exec(Job& job, Arguments) {
   job.session.transaction.reset();
   if (transaction.has_failed)
     co_return job.out().error("EXECABORT Transaction discarded because of previous errors.");
-  const std::vector<QueuedCommand> queue = decode_queue(transaction);
+  const std::vector<QueuedCommand> queue = decode_queue(transaction.commands, transaction.count);
   job.input_bytes = transaction.commands.size() + queue.size() * sizeof(QueuedCommand);
   job.is_cancellable = std::none_of(queue.begin(), queue.end(), [](const QueuedCommand& each) {
     return each.command->has(Command::kWrites) || each.command->has(Command::kOrdered);
@@ -297,3 +298,22 @@ Task exec(Job& job, Arguments) {
 }
 
 }  // namespace vordb::redis::procedure
+
+namespace vordb::redis {
+
+Task run_batch(Job& job, std::string_view commands) {
+  const auto queue = procedure::decode_queue(commands, job.batched_ids().size() + 1);
+  ClientReply reply;
+  co_await job.send(procedure::program_request(job, queue, commands), &reply);
+  if (reply.kind != ClientReply::Kind::kError) {
+    job.output = std::move(reply.value);
+  } else if (reply.error.outcome == Outcome::kRejected &&
+             reply.error.code != ErrorCode::kUnavailable) {
+    // A size limit, a missing permission or a full disk may concern only some of the commands.
+    co_await procedure::run_in_order(job, queue);
+  } else {
+    for (size_t i = 0; i < queue.size(); ++i) job.output += reply.value;
+  }
+}
+
+}  // namespace vordb::redis

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/base/fingerprint.h"
+#include "core/types/redis/commands/resp.h"
 #include "core/types/redis/data/key_layout.h"
 #include "io/net/steady_time.h"
 
@@ -123,7 +124,16 @@ void NodeActivity::record_key_request(const ClientRequest& request, uint64_t wei
   const OperationRow& row = row_of(request.operation);
   if (!row.is_key_op) return;
   std::string_view key = request.key;
-  if (is_redis(request.operation)) key = redis::client_key(key);
+  if (is_redis(request.operation)) {
+    key = redis::client_key(key);
+    // A transaction or a batch of pipelined writes has several commands.
+    uint64_t commands = 0;
+    redis::ArgumentList arguments;
+    for (std::string_view rest = request.value; redis::take_command(rest, &arguments);
+         arguments.clear())
+      ++commands;
+    weight *= std::max<uint64_t>(commands, 1);
+  }
   // The hash keeps long keys with a common prefix apart.
   std::string name(key.substr(0, kMaxReportedKeyBytes));
   if (key.size() > kMaxReportedKeyBytes) {

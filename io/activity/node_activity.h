@@ -83,7 +83,7 @@ class NodeActivity {
   uint64_t slow_request_count() const;                       // since the process started
   void reset_slow_log();
 
-  // Counts a request on a key as `weight` requests.
+  // Counts a request on a key as `weight` requests, or that many for each of its Redis commands.
   void record_key_request(const ClientRequest& request, uint64_t weight, uint64_t now_us);
 
   // Adds the slow log, the hot keys and the slow clients.

@@ -83,6 +83,15 @@ class OperationsTest(RedisTest):
         self.assertEqual(largest["key"], "large")
         self.assertGreaterEqual(largest["entries"], 5000)
 
+    def test_each_pipelined_write_counts_towards_a_hot_key(self):
+        client = self.start()[0]
+        client.call("SET", "warm", 0)
+        for _ in range(10):
+            self.send(client, [["INCR", "hot"]] * 400)
+            for _ in range(40):
+                client.call("INCR", "warm")
+        self.assertEqual([each["key"] for each in self.query("hotkeys")["keys"]], ["hot", "warm"])
+
     def test_the_slow_log_blames_a_paused_replica(self):
         clients = self.start()
         self.nodes[0].cli("bucket", "update", "__default_lww__", "--w", 3)

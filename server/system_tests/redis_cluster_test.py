@@ -45,6 +45,21 @@ class ClusterTest(RedisTest):
                 self.assertEqual(next(clients).call(*command), expected, command)
         self.assertEqual(self.fallbacks(self.nodes), 0)
 
+    def test_pipelined_writes_to_one_key_share_commits(self):
+        clients = self.start()
+        clients[0].call("SET", "n", 0)
+        before = sum(node.metric("vordb_commits_total") for node in self.nodes)
+        for number, client in enumerate(clients):
+            replies = client.pipeline([["INCR", "n"], ["SADD", "n", "m"], ["SADD", f"set{number}", "m"]] * 300)
+            self.assertEqual(replies[0::3], [(":", 300 * number + count + 1) for count in range(300)])
+            self.assertEqual({text.split()[0] for _, text in replies[1::3]}, {b"WRONGTYPE"})
+            self.assertEqual(replies[2::3], [(":", 1)] + [(":", 0)] * 299)
+        self.assertLess(sum(node.metric("vordb_commits_total") for node in self.nodes) - before, 600)
+        # A transaction could not delete this many members.
+        clients[0].call("SADD", "large", *range(3000))
+        self.assertEqual(clients[1].pipeline([["SADD", "large", 0]] * 8 + [["DEL", "large"], ["SADD", "large", 0]] * 2),
+                         [(":", 0)] * 8 + [(":", 1)] * 4)
+
     def test_a_shutdown_delivers_the_reply_of_each_executed_command_despite_further_input(self):
         (client,) = self.start(1)
         client.call("SET", "n", 0)

@@ -114,8 +114,10 @@ std::string random_pipeline(const ChoiceStream& choices, bool is_checked) {
     const uint64_t kind = choices.below(Decision::kOperation, 16);
     if (kind < 2 && !is_checked) {
       absl::StrAppend(&text, random_script(choices), ";");
-    } else if (kind < 11) {
+    } else if (kind < 10) {
       add_commands(1);
+    } else if (kind == 10) {
+      add_commands(12);  // enough for the session to batch the writes to the main key
     } else if (kind == 11) {
       absl::StrAppend(&text, pick_command(choices, kSetCommands), ";");
     } else {
