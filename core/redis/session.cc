@@ -158,9 +158,10 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
     ++transaction->count;
     return host.respond(command_id, "+QUEUED\r\n");
   }
-  const bool must_wait = !jobs_.empty() && conflicts(scope_of(*command, arguments), jobs_.end());
-  if (must_wait && try_batch(command_id, *command, arguments, encoded)) return;
-  if (!must_wait && is_single_request(*command, arguments) &&
+  const CommandScope scope = jobs_.empty() ? CommandScope{} : scope_of(*command, arguments);
+  Job* const awaited = last_conflict(scope, jobs_.end());
+  if (awaited && scope.key && awaited->try_batch(command_id, *command, arguments, encoded)) return;
+  if (!awaited && is_single_request(*command, arguments) &&
       !(command->has(Command::kWrites) &&
         (must_create_database() || record_pipelined_write(*command, arguments)))) {
     ++single_requests_;
@@ -168,15 +169,7 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
     return host.submit(command_id << 1, key_request(*command, arguments, std::string(encoded)));
   }
   jobs_.emplace_back(*this, command_id, *command, encoded);
-  if (!must_wait) advance(std::prev(jobs_.end()));
-}
-
-bool Session::try_batch(uint32_t command_id, const Command& command, Arguments arguments,
-                        std::string_view encoded) {
-  const CommandScope scope = scope_of(command, arguments);
-  const auto last = std::find_if(jobs_.rbegin(), jobs_.rend(),
-                                 [&](const Job& job) { return job.scope().conflicts_with(scope); });
-  return scope.key && last->try_batch(command_id, command, arguments, encoded);
+  if (!awaited) advance(std::prev(jobs_.end()));
 }
 
 bool Session::record_pipelined_write(const Command& command, Arguments arguments) {
@@ -233,9 +226,11 @@ void Session::end_subscriptions() {
   host.with_services([&](NodeServices& services) { services.broker.remove_subscriber(client.id); });
 }
 
-bool Session::conflicts(const CommandScope& scope, std::list<Job>::iterator end) {
-  return std::any_of(jobs_.begin(), end,
-                     [&](const Job& job) { return job.scope().conflicts_with(scope); });
+Job* Session::last_conflict(const CommandScope& scope, std::list<Job>::iterator end) {
+  const auto found = std::find_if(std::reverse_iterator(end), jobs_.rend(), [&](const Job& job) {
+    return job.scope().conflicts_with(scope);
+  });
+  return found == jobs_.rend() ? nullptr : &*found;
 }
 
 void Session::advance(std::list<Job>::iterator job) {
@@ -293,7 +288,7 @@ bool Session::has_ready_jobs() const {
 void Session::resume_jobs() {
   for (auto next = jobs_.begin(); next != jobs_.end();) {
     const auto job = next++;
-    if (job->is_started() ? job->is_ready() : !conflicts(job->scope(), job)) advance(job);
+    if (job->is_started() ? job->is_ready() : !last_conflict(job->scope(), job)) advance(job);
   }
 }
 

@@ -117,14 +117,11 @@ class Session {
   bool try_start_cached_script(uint32_t command_id, const Command& command, Arguments arguments);
   void cache_script(std::string_view source);
   void respond_error(uint32_t command_id, std::string_view error);
-  // Adds the command to the last job that it must follow, if that forms a batch (job.h).
-  bool try_batch(uint32_t command_id, const Command& command, Arguments arguments,
-                 std::string_view encoded);
   // Counts a pipelined write. Returns true if it should become a job, because further writes to its
   // key are likely to follow and can then form a batch.
   bool record_pipelined_write(const Command& command, Arguments arguments);
-  // Whether one of the jobs before `end` conflicts with `scope`.
-  bool conflicts(const CommandScope& scope, std::list<Job>::iterator end);
+  // Returns the last job before `end` that conflicts with `scope`, or null.
+  Job* last_conflict(const CommandScope& scope, std::list<Job>::iterator end);
   // Starts or resumes the job, and sends its reply if it finishes.
   void advance(std::list<Job>::iterator job);
 
