@@ -153,8 +153,8 @@ void KeyLister::request_part(OpId op) {
   list.after = part.after;
   list.limit = part.limit;
   list.now_ms = pending.now_ms;
-  if (listing.wants_all_replicas) return request_at_replicas(op, std::move(list));
-  if (listing.needs_home) return request_at_home(op, std::move(list));
+  if (listing.wants_all_replicas) return request_at_replicas(op, sets, std::move(list));
+  if (listing.needs_home) return request_at_home(op, sets, std::move(list));
   const bool self_last = should_avoid_local(pending.placement);
   NodeNumber to = choose_replica(sets, sets.owners, part.tried_owners, self_last, turn);
   if (to == 0) {  // every owner has been tried: start over
@@ -166,9 +166,8 @@ void KeyLister::request_part(OpId op) {
   turn.outbox.push_back(to_owner(to, std::move(list), turn));
 }
 
-void KeyLister::request_at_home(OpId op, KeyList&& list) {
+void KeyLister::request_at_home(OpId op, const OwnerSets& sets, KeyList&& list) {
   ListingPart& part = *state_of(op).part;
-  const OwnerSets sets = OwnerSets::of(turn.configuration, list.placement, turn.site.id);
   // The rejections refer to positions in the owner list.
   if (std::exchange(state_of(op).partition_version, sets.partition_version) !=
       sets.partition_version)
@@ -181,9 +180,8 @@ void KeyLister::request_at_home(OpId op, KeyList&& list) {
   if (to != 0) turn.outbox.push_back(to_owner(to, std::move(list), turn));
 }
 
-void KeyLister::request_at_replicas(OpId op, KeyList&& list) {
+void KeyLister::request_at_replicas(OpId op, const OwnerSets& sets, KeyList&& list) {
   ListingPart& part = *state_of(op).part;
-  const OwnerSets sets = OwnerSets::of(turn.configuration, list.placement, turn.site.id);
   // An early retry would only add work for an owner that is slow.
   part.retry_us = turn.env.clock.monotonic_us() + timeout_us(Operation::kListKeys, turn) / 4;
   if (part.scans_only_locally && part.attempts > 0 && !has_node(part.responders, turn.node))

@@ -32,8 +32,8 @@ class KeyLister : Component {
 
  private:
   void request_next_parts(OpId op, std::string after);
-  void request_at_home(OpId op, KeyList&& list);
-  void request_at_replicas(OpId op, KeyList&& list);
+  void request_at_home(OpId op, const OwnerSets& sets, KeyList&& list);
+  void request_at_replicas(OpId op, const OwnerSets& sets, KeyList&& list);
   void merge_replica_reply(KeyListReply&& reply);
   bool try_complete_part(OpId op);
   void collect_parts(OpId op);
