@@ -10,6 +10,7 @@ TEST_CASE("listing: a bucket that the owner does not know yet is not reported as
   // A bucket's ID is the epoch of the configuration that created it.
   constexpr BucketId kFutureBucket = 1'000'000;
   CHECK_FALSE(harness.keys(/*node=*/1, kFutureBucket));
+  REQUIRE(harness.last_listing.error);
   CHECK(harness.last_listing.error->code == ErrorCode::kNotReady);  // which is retried
 }
 
