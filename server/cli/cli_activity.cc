@@ -93,7 +93,15 @@ int print_result(Cli& cli, const Json& response, const std::function<void()>& pr
 Json await_job(Cli& cli, const char* target,
                const std::function<std::string(const Json&)>& progress) {
   for (;; std::this_thread::sleep_for(kJobPollInterval)) {
-    Json json = query(cli, target);
+    Json json;
+    std::string no_response;
+    const int status = cli_http_call(cli, "GET", target, "", cli.timeout_ms, &json, &no_response);
+    if (!no_response.empty()) {
+      throw CommandError(kCliUnknown, "NO_ANSWER",
+                         "the job has started, but the node no longer responds: " + no_response,
+                         "Repeat the command when the node is available.");
+    }
+    exit_on_failure(status);
     const std::string text = progress(json);
     if (cli.err_is_terminal) cli.err << fmt::format("\r{:<60}\r", text) << std::flush;
     if (text.empty()) return json;

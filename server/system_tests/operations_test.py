@@ -308,6 +308,16 @@ class OperationsTest(RedisTest):
         self.assertIn("node3 is unreachable", output)
         self.assertIn("left out: node3", self.nodes[0].cli("bucket", "show", "__default_lww__"))
 
+    def test_a_started_scrub_is_not_reported_as_rejected_if_its_node_fails(self):
+        self.start()
+        self.nodes[0].cli("check", "--wait")
+        self.nodes[2].process.send_signal(signal.SIGSTOP)  # so that the scrub cannot complete
+        scrub = self.spawn("scrub", *self.nodes[0].cli_command("--json", "scrub", "start"))
+        wait_until("the scrub has started", lambda: self.nodes[0].metric("vordb_scrubbing_vnodes") > 0)
+        self.nodes[0].kill()
+        self.assertEqual(scrub.wait(30), 4)
+        self.assertEqual(json.loads((self.directory / "scrub.log").read_text())["error"], "NO_ANSWER")
+
     def test_a_scrub_repairs_redis_keys(self):
         client = self.start(3, "--shutdown-delay-ms", 0)[0]
         self.send(client, [["HSET", "WHOLE", "a", 1, "b", 2], ["SADD", "LARGE", *range(2500)], ["INCRBY", "COUNT", 7],
