@@ -383,7 +383,7 @@ int run(int argc, char** argv) {
   for (const std::string& warning : config.warnings) log->warn("{}", printable(warning));
   const int status = serve(config, arguments, log);
   if (status == 0) log->info("stopped");
-  if (!io::finish_logging()) _exit(status);
+  if (!io::finish_logging(*log)) _exit(status);
   return status;
 }
 

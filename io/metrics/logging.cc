@@ -12,13 +12,10 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
-#include <chrono>
 #include <climits>
 #include <csignal>
 #include <ctime>
-#include <future>
 #include <nlohmann/json.hpp>
-#include <thread>
 
 #include "absl/time/civil_time.h"
 #include "io/access/audit_log.h"
@@ -30,7 +27,7 @@ namespace {
 constexpr size_t kQueuedLines = 8192;
 // The time allowed for flushing at exit.
 constexpr uint64_t kLogFlushTimeoutUs = 500'000;
-constexpr auto kLogShutdownTimeout = std::chrono::milliseconds(1000);
+constexpr uint64_t kLogShutdownTimeoutUs = 1'000'000;
 constexpr int kPollMs = 50;
 
 // After this time, output is dropped if standard error is blocked.
@@ -155,19 +152,20 @@ std::shared_ptr<spdlog::logger> make_logger(const std::string& level, bool json)
   return logger;
 }
 
-bool finish_logging() {
-  log_deadline_us = steady_us() + kLogFlushTimeoutUs;
-  std::promise<void> done;
-  std::future<void> finished = done.get_future();
-  std::thread(
-      [](std::promise<void> when_done) {
-        spdlog::shutdown();
-        when_done.set_value();
-      },
-      std::move(done))
-      .detach();
-  // A write can still block if another process fills the pipe between poll() and write().
-  return finished.wait_for(kLogShutdownTimeout) == std::future_status::ready;
+bool finish_logging(spdlog::logger& logger) {
+  // The pool is not shut down, because other threads may still be logging.
+  const std::shared_ptr<spdlog::details::thread_pool> pool = spdlog::thread_pool();
+  if (!pool) return true;
+  const uint64_t start_us = steady_us();
+  log_deadline_us = start_us + kLogFlushTimeoutUs;
+  // The logging thread dequeues this request only after it has written all earlier lines.
+  logger.flush();
+  while (pool->queue_size() != 0) {
+    // A write can still block if another process fills the pipe between poll() and write().
+    if (steady_us() >= start_us + kLogShutdownTimeoutUs) return false;
+    poll(nullptr, 0, 1);
+  }
+  return true;
 }
 
 void write_to_standard_error(std::string_view text) {

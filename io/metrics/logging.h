@@ -21,9 +21,9 @@ std::shared_ptr<spdlog::logger> make_logger(const std::string& level, bool json)
 // it at most once.
 void log_fatal_signals(bool json);
 
-// Flushes the queued lines, with a timeout. No logger may be used afterwards. Returns false if a
-// write is stuck, in which case the process must terminate with _exit().
-bool finish_logging();
+// Waits until the queued lines are written, for at most a second. Other threads may keep logging.
+// Returns false if a write is stuck, in which case the process must terminate with _exit().
+bool finish_logging(spdlog::logger& logger);
 
 // Writes directly to standard error, for use before a logger exists. Drops the remaining text if
 // standard error is still blocked after half a second.

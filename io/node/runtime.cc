@@ -148,7 +148,7 @@ absl::Status Runtime::Impl::open_store() {
   absl::StatusOr<std::unique_ptr<RocksStore>> opened =
       RocksStore::open(store_options, [log = logger](std::string_view reason) {
         log->critical("exiting after a disk failure: {}", reason);
-        finish_logging();
+        finish_logging(*log);
       });
   if (!opened.ok()) return opened.status();
   store = *std::move(opened);
