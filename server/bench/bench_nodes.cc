@@ -117,19 +117,22 @@ absl::Status await_handoffs(const std::vector<BenchNode>& nodes) {
 
 absl::Status await_replication(const std::vector<BenchNode>& nodes) {
   const auto deadline = std::chrono::steady_clock::now() + kAwaitTimeout;
-  for (const BenchNode& node : nodes) {
-    for (;;) {
-      const absl::StatusOr<uint64_t> dots = fetch_repair_stat(node, "unacknowledged_dots");
+  // Each round asks all nodes, because the others would wait for a failed one until the deadline.
+  for (size_t replicated = 0;; sleep_ms(10)) {
+    for (size_t i = 0; i < nodes.size(); ++i) {
+      const absl::StatusOr<uint64_t> dots = fetch_repair_stat(nodes[i], "unacknowledged_dots");
       if (!dots.ok()) return dots.status();
-      if (*dots == 0) break;
-      if (std::chrono::steady_clock::now() > deadline)
+      if (i != replicated) continue;
+      if (*dots == 0) {
+        ++replicated;
+      } else if (std::chrono::steady_clock::now() > deadline) {
         return absl::DeadlineExceededError(
             fmt::format("timed out waiting for replication: {}:{} has {} unacknowledged writes",
-                        node.host, node.http_port, *dots));
-      sleep_ms(10);
+                        nodes[i].host, nodes[i].http_port, *dots));
+      }
     }
+    if (replicated == nodes.size()) return absl::OkStatus();
   }
-  return absl::OkStatus();
 }
 
 absl::Status preload(LoadSpec spec) {

@@ -349,6 +349,18 @@ TEST_CASE("bench: temporary nodes are removed, unless they fail") {
   CHECK_FALSE(std::filesystem::is_empty(dir.path()));
 }
 
+TEST_CASE("bench: the wait for replication ends when any node fails") {
+  Cluster cluster(2);
+  std::vector<BenchNode> nodes;
+  for (const size_t number : {1, 2})
+    nodes.push_back(
+        {"127.0.0.1", cluster.node(number).tcp_port(), cluster.node(number).http_port()});
+  cluster.node(2).kill_hard();
+  REQUIRE(cluster.node(1).cli({"put", "key", "value"}).exit_status == 0);
+  const absl::Status status = await_replication(nodes);
+  CHECK_MESSAGE(has_substring(status.ToString(), std::to_string(nodes[1].http_port)), status);
+}
+
 TEST_CASE("bench: a short soak loses no write over kills and pauses" *
           doctest::test_suite("long")) {
   TempDir dir;
