@@ -82,7 +82,8 @@ class NodeProcess {
   // Returns the exit status or the negated signal number. Fails the test if the process is still
   // running after `timeout_ms`.
   int wait(int timeout_ms = 10000);
-  // Sends SIGKILL and reaps the process. Does nothing if it is not running.
+  // Sends SIGKILL and reaps the process. Does nothing if it is not running. Fails the test if the
+  // process has crashed or was ended by a sanitizer; call wait() if that is expected.
   void kill_hard();
 
   // Sets the listen address and, unless empty, the network namespace. Call before starting the

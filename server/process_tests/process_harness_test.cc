@@ -294,8 +294,15 @@ int NodeProcess::wait(int timeout_ms) {
 void NodeProcess::kill_hard() {
   if (pid_ == -1) return;
   kill(pid_, SIGKILL);
-  waitpid(pid_, nullptr, 0);
+  int wait_status = 0;
+  waitpid(pid_, &wait_status, 0);
   pid_ = -1;
+  // A test does not necessarily notice that one of its nodes has crashed.
+  const int status = decode_wait_status(wait_status);
+  if (status == -SIGKILL) return;
+  const std::string text = log();
+  if (status < 0 || has_substring(text, "Sanitizer") || has_substring(text, ": runtime error: "))
+    FAIL_CHECK("the node crashed with status " << status << ", log:\n" << text);
 }
 
 void NodeProcess::reload(const std::string& expected_log) {
