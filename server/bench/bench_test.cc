@@ -370,10 +370,13 @@ TEST_CASE("bench: a short soak loses no write over kills and pauses" *
                    {"VORDB_RING_SIZE", "16"},
                    {"VORDB_DURABILITY", "buffered"},
                    {"VORDB_SYNC_INTERVAL_MS", "100"}});
+  // The nodes' directories remain only after a failure, and are deleted with `dir`.
+  const std::string logs = run_command("tail -n 100 " + dir.path() + "/*/node?.log").out;
+  INFO(result.out, result.err, logs);
   // The other two checks depend on the machine and the build.
   for (const char* part :
        {"killed node3", "paused node1", "data: passed", "memory: ", "throughput: "})
-    CHECK_MESSAGE(has_substring(result.out, part), result.out, result.err);
+    REQUIRE_MESSAGE(has_substring(result.out, part), part, " is missing");
 }
 
 TEST_CASE("an unreachable server and invalid arguments are reported") {

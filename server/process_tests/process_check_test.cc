@@ -5,6 +5,7 @@
 #include <future>
 #include <nlohmann/json.hpp>
 
+#include "core/wire/sanitized_test.h"
 #include "server/cli/cli.h"
 #include "server/process_tests/cluster_harness.h"
 
@@ -59,7 +60,7 @@ TEST_CASE("check: after --wait, a restarted node has every write that it missed"
   REQUIRE(wait_until_safe(cluster.node(1)).exit_status == kCliOk);
   cluster.node(3).kill_hard();
   LoadGenerator missed(cluster, {1, 2}, "missed");
-  REQUIRE(poll_until(60'000, [&] { return missed.acknowledged_writes() >= 3000; }));
+  REQUIRE(poll_until(60'000 * kTimeoutScale, [&] { return missed.acknowledged_writes() >= 3000; }));
   missed.stop();
 
   // Writes continue, and the command starts before its node does.
