@@ -348,9 +348,10 @@ class Dumper final : RedisKeyReader {
                         {"deleted_buckets", totals().deleted_buckets()},
                         {"skipped_keys", totals().skipped_keys()}});
     } else {
-      progress_.inform(fmt::format("dumped {} keys from {} buckets ({:.1f} MB) in {:.1f} s",
+      progress_.inform(fmt::format("dumped {} keys from {} buckets ({:.1f} MB) in {:.1f} s{}",
                                    totals().keys(), header_.buckets_size(),
-                                   double(writer_->bytes()) / 1e6, progress_.elapsed_seconds()));
+                                   double(writer_->bytes()) / 1e6, progress_.elapsed_seconds(),
+                                   is_complete ? "" : "; the dump is incomplete, so repeat it"));
     }
     return is_complete ? kCliOk : kCliIncomplete;
   }

@@ -216,7 +216,7 @@ TEST_CASE("dump: a bucket that is recreated meanwhile makes a dump or a load inc
   const ProgramResult dumped = f.shell(fmt::format(
       R"((cli dump b --format jsonl; echo "status $?" >&2) | (for i in 1 2; do read -r l; echo "$l"; done; {}; cat) > {})",
       recreate, output));
-  CHECK_MESSAGE(has_substring(dumped.err, "status 7"), dumped.err);
+  CHECK_MESSAGE(has_substring(dumped.err, "incomplete, so repeat it\nstatus 7"), dumped.err);
   check_failure(run(f.node(), "load --check " + output), 7, "b was deleted during the dump");
 
   succeed(f.node(), "put live v --bucket b");
