@@ -101,7 +101,17 @@ void keep_if_large(std::vector<LargestKeys::Key>& largest, const KeySize& key) {
   if (largest.size() > kLargestKeysPerBucket) largest.pop_back();
 }
 
-// Estimates the share of `node` in one bucket. Blocks on the disk.
+// Continues the walk until `deadline_us`. cmake/tsan.supp refers to this function by name.
+void search_partition(KeyWalker& walker, uint64_t deadline_us,
+                      std::vector<LargestKeys::Key>& largest) {
+  walker.walk(kSearchEntriesPerKey, [&](const KeySize& key) {
+    keep_if_large(largest, key);
+    return steady_us() < deadline_us;
+  });
+}
+
+// Estimates the share of `node` in one bucket. Blocks on the disk. cmake/tsan.supp refers to this
+// function by name.
 pb::BucketUsageReport estimate_usage(RocksStore& store, const Configuration& configuration,
                                      NodeNumber node, const Bucket& bucket) {
   std::vector<KeyWalker> walkers;
@@ -268,10 +278,7 @@ void KeyspaceMonitor::continue_search(Search& search, std::unique_lock<std::mute
   std::vector<LargestKeys::Key> largest = largest_.by_bucket[bucket->id];
   lock.unlock();
   const uint64_t start_us = steady_us();
-  search.walker->walk(kSearchEntriesPerKey, [&](const KeySize& key) {
-    keep_if_large(largest, key);
-    return steady_us() < start_us + kSearchStepUs;
-  });
+  search_partition(*search.walker, start_us + kSearchStepUs, largest);
   const uint64_t end_us = steady_us();
   search.resume_us = end_us + kSearchPauseFactor * (end_us - start_us);
   lock.lock();
