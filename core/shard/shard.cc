@@ -685,6 +685,8 @@ ShardStats Shard::stats(uint64_t now_ms) const {
   // The stable time stands still while the shard is idle, which is not lag.
   if (s.last_converged_ms != 0 && s.last_converged_ms <= now_ms)
     stats.stable_lag_ms = std::min(stats.stable_lag_ms, now_ms - s.last_converged_ms);
+  // Vnodes that were created later are filled by a handoff, or have no earlier writes.
+  if (s.last_converged_ms != 0) stats.unsynchronized_vnodes = 0;
   return stats;
 }
 

@@ -90,6 +90,9 @@ struct ShardStats {
   // timestamp up to which a vnode has merged all mutations. Vnodes that are in sync and have no
   // work waiting for the stable time are left out.
   uint64_t stable_lag_ms = 0;
+  // Vnodes that are out of sync and have had no stable time since the start. They may lack writes
+  // of any age, so `stable_lag_ms` is then only a lower bound.
+  uint64_t unsynchronized_vnodes = 0;
   LagHistogram convergence;  // sampled time from local commit until all owners have acknowledged
   std::map<NodeNumber, PeerStats> peers;
   std::vector<NodeNumber> suspected_members;  // members that are not expected to respond

@@ -396,6 +396,7 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, con
     const uint64_t stable_ms = vnode.stable_time().ms();
     const uint64_t lag_ms = stable_ms == 0 ? initial_lag_ms : now_ms - std::min(now_ms, stable_ms);
     stats.stable_lag_ms = std::max(stats.stable_lag_ms, lag_ms);
+    stats.unsynchronized_vnodes += stable_ms == 0;
   });
 }
 

@@ -449,6 +449,7 @@ class HealthEvaluator {
 
   // A member has all writes from before `now - lag`. A restarted member has therefore caught up
   // once every lag is shorter than its uptime, which also holds under continuous writes.
+  // Until it knows its lag, it reports vnodes that are catching up.
   void check_replication() {
     if (!are_all_writable()) return;  // the lag is then expected
     const pb::NodeReport *newest = nullptr, *slowest = nullptr;

@@ -364,6 +364,7 @@ ShardStats sum_stats(const std::vector<ShardSample>& samples) {
   ShardStats sum;
   for (const ShardSample& sample : samples) {
     sum.vnodes += sample.stats.vnodes;
+    sum.unsynchronized_vnodes += sample.stats.unsynchronized_vnodes;
     sum.convergence.add(sample.stats.convergence);
     for (const auto& [reason, count] : sample.stats.rejected_messages)
       sum.rejected_messages[reason] += count;

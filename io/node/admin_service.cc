@@ -294,7 +294,7 @@ pb::NodeReport AdminService::build_report(const std::vector<ShardSample>& sample
   }
   const ShardStats stats = sum_stats(samples);
   report.set_replication_lag_ms(stats.stable_lag_ms);
-  report.set_catching_up_vnodes(stats.catching_up_vnodes);
+  report.set_catching_up_vnodes(std::max(stats.catching_up_vnodes, stats.unsynchronized_vnodes));
   report.set_corrupt_vnodes(stats.corrupt_vnodes);
   report.set_scrub_differences(stats.scrub_unresolved_keys);
   const StoreStats store = store_->stats();

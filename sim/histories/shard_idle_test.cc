@@ -50,14 +50,18 @@ struct Idle {
   }
 
   template <typename Stat>
+  uint64_t sum(size_t node, Stat stat) {
+    uint64_t total = 0;
+    for (uint16_t shard = 0; shard < ClusterHarness::kShards; ++shard)
+      total += harness.shard(node, shard).stats(kLaterMs).*stat;
+    return total;
+  }
+
+  template <typename Stat>
   uint64_t sum(Stat stat) {
-    uint64_t sum = 0;
-    for (size_t node = 0; node < harness.nodes(); ++node) {
-      for (uint16_t shard = 0; shard < ClusterHarness::kShards; ++shard) {
-        sum += harness.shard(node, shard).stats(kLaterMs).*stat;
-      }
-    }
-    return sum;
+    uint64_t total = 0;
+    for (size_t node = 0; node < harness.nodes(); ++node) total += sum(node, stat);
+    return total;
   }
 
   // The replication lag of the sampled mutations, over all nodes.
@@ -118,6 +122,30 @@ TEST_CASE("idle: the replication lag of a write does not include the idle time b
         std::max(lag_ms, idle.harness.shard(0, shard).stats(idle.harness.now_ms()).stable_lag_ms);
   CHECK(lag_ms >= 3000);
   CHECK(lag_ms < 5000);
+}
+
+TEST_CASE("idle: a restarted vnode counts as unsynchronized while it lacks even one write") {
+  Idle idle;
+  idle.harness.drop_filter = [](const pb::PeerMessage& message) {
+    return message.has_delta() || message.has_gossip() || message.has_push();
+  };
+  idle.execute(1, Operation::kPut, "k");
+  idle.harness.run_for(3000);
+  CHECK(idle.sum(&ShardStats::unsynchronized_vnodes) == 0);
+  REQUIRE(idle.harness.restart(0).ok());
+  // No catch-up is active between one that has timed out and the next.
+  int steps_without_catch_up = 0;
+  for (int step = 0; step < 100; ++step) {
+    idle.harness.run_for(100);
+    if (!idle.harness.shard(0).is_ready()) continue;
+    CHECK(idle.sum(0, &ShardStats::unsynchronized_vnodes) > 0);
+    steps_without_catch_up += idle.sum(0, &ShardStats::catching_up_vnodes) == 0;
+  }
+  CHECK(steps_without_catch_up > 0);
+
+  idle.harness.drop_filter = nullptr;
+  idle.harness.run_for(15'000);
+  CHECK(idle.sum(&ShardStats::unsynchronized_vnodes) == 0);
 }
 
 TEST_CASE("idle: a restarted vnode counts as catching up until its reachable peers have answered") {
