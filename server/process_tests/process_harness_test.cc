@@ -301,7 +301,7 @@ void NodeProcess::kill_hard() {
   const int status = decode_wait_status(wait_status);
   if (status == -SIGKILL) return;
   const std::string text = log();
-  if (status < 0 || has_substring(text, "Sanitizer") || has_substring(text, ": runtime error: "))
+  if (status < 0 || std::regex_search(text, std::regex("Sanitizer|: runtime error: ")))
     FAIL_CHECK("the node crashed with status " << status << ", log:\n" << text);
 }
 
