@@ -374,7 +374,7 @@ TEST_CASE("bench: a short soak loses no write over kills and pauses" *
   const std::string logs = run_command("tail -n 100 " + dir.path() + "/*/node?.log").out;
   INFO(result.out, result.err, logs);
   // The other two checks depend on the machine and the build.
-  for (const char* part :
+  for (const std::string part :
        {"killed node3", "paused node1", "data: passed", "memory: ", "throughput: "})
     REQUIRE_MESSAGE(has_substring(result.out, part), part, " is missing");
 }
