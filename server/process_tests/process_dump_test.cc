@@ -412,15 +412,16 @@ TEST_CASE("dump: counters stay unverified while a replica is down" * doctest::te
   Fixture f(3);
   succeed(f.node(), "bucket create counters --type pn_counter --w 2");
   const std::string lines = counter_lines(30'000);
-  const std::string load = f.load(f.write("in.jsonl", lines)) + " --retry-seconds 5";
-  auto loading = std::async(std::launch::async, [&] { return run(f.node(), load); });
+  const std::string load = f.load(f.write("in.jsonl", lines));
+  const std::string brief_load = load + " --retry-seconds 5";
+  auto loading = std::async(std::launch::async, [&] { return run(f.node(), brief_load); });
   wait_for_writes(f.node());
   // Without a quorum, the updates in flight time out after they were applied.
   f.node(2).signal(SIGSTOP);
   f.node(3).kill_hard();
   CHECK(loading.get().exit_status == 4);
   f.node(2).signal(SIGCONT);
-  const ProgramResult unverified = run(f.node(), load + " --resume");
+  const ProgramResult unverified = run(f.node(), brief_load + " --resume");
   CHECK(unverified.exit_status == 4);
   CHECK(has_substring(unverified.err, "unverified counter: bucket counters, key k"));
   const json summary = json::parse(run(f.node(), "--json dump -o " + f.path("degraded")).out);
