@@ -78,7 +78,7 @@ ShardMetrics sum_metrics(const std::vector<ShardSample>& samples) {
 }
 
 struct MetricsCollector::ScrapeState {
-  size_t next = 0;
+  size_t remaining = 0;
   std::vector<ShardSample> samples;
   std::function<void(std::vector<ShardSample>)> done;
 };
@@ -90,15 +90,18 @@ MetricsCollector::MetricsCollector(std::vector<Source> sources, NodeSource node)
 
 void MetricsCollector::gather(std::function<void(std::vector<ShardSample>)> done) const {
   auto visit = std::make_shared<ScrapeState>();
+  visit->remaining = sources_.size();
+  visit->samples.resize(sources_.size());
   visit->done = std::move(done);
   sample_next_shard(std::move(visit));
 }
 
+// Visits the sources in reverse order, so that it ends on the first one's thread.
 void MetricsCollector::sample_next_shard(std::shared_ptr<ScrapeState> visit) const {
-  const Source& source = sources_[visit->next];
+  const Source& source = sources_[--visit->remaining];
   source.post([this, &source, visit = std::move(visit)]() mutable {
-    visit->samples.push_back({*source.metrics, source.stats(), *source.telemetry});
-    if (++visit->next < sources_.size()) return sample_next_shard(std::move(visit));
+    visit->samples[visit->remaining] = {*source.metrics, source.stats(), *source.telemetry};
+    if (visit->remaining > 0) return sample_next_shard(std::move(visit));
     visit->done(std::move(visit->samples));
   });
 }

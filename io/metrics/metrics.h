@@ -145,11 +145,12 @@ class MetricsCollector {
 
   using NodeSource = std::function<NodeStats(const std::vector<ShardSample>&)>;
 
-  // `sources` must not be empty. `node` is called on the last source's thread.
+  // `sources` must not be empty. `node` is called on the first source's thread.
   MetricsCollector(std::vector<Source> sources, NodeSource node);
 
-  // gather() collects one sample per shard, and scrape() also renders them. Both are thread-safe
-  // and call `done` on the last source's thread. The collector must outlive all pending calls.
+  // gather() collects one sample per source, in the order of the sources, and scrape() also renders
+  // them. Both are thread-safe and call `done` on the first source's thread. The collector must
+  // outlive all pending calls.
   void gather(std::function<void(std::vector<ShardSample>)> done) const;
   void scrape(std::function<void(std::string)> done) const;
 

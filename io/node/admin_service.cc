@@ -82,12 +82,9 @@ void AdminService::attach(std::vector<ShardLoop*> shards, RocksStore& store,
   keyspace_ = &keyspace;
   recordings_ = recordings;
   std::vector<MetricsCollector::Source> sources;
-  // Shard 0 is last, because the collector calls stats() and its completion callback on the last
-  // source's thread.
-  for (auto shard = shards_.rbegin(); shard != shards_.rend(); ++shard) {
-    sources.push_back({[loop = *shard](std::function<void()> task) { loop->post(std::move(task)); },
-                       &(*shard)->metrics(), [loop = *shard] { return loop->stats(); },
-                       &(*shard)->telemetry()});
+  for (ShardLoop* shard : shards_) {
+    sources.push_back({[shard](std::function<void()> task) { shard->post(std::move(task)); },
+                       &shard->metrics(), [shard] { return shard->stats(); }, &shard->telemetry()});
   }
   collector_ = std::make_unique<MetricsCollector>(
       std::move(sources),

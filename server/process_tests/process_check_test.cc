@@ -29,6 +29,10 @@ TEST_CASE("check: reports the problems of other members with their exit status")
   REQUIRE(wait_until_safe(first).exit_status == kCliOk);
   const ProgramResult healthy = first.cli({"check"});
   CHECK_MESSAGE(healthy.exit_status == kCliOk, healthy.out);
+  CHECK(poll_until(10'000, [&] {
+    return nlohmann::json::parse(first.cli({"--json", "check"}).out)["members"][1].contains(
+        "clock_offset_ms");
+  }));
 
   cluster.node(3).signal(SIGSTOP);
   const ProgramResult frozen = first.cli({"check"});
