@@ -12,6 +12,7 @@
 
 #include "core/wire/client_codec.h"
 #include "io/access/client_access.h"
+#include "io/connection/buffer_budget.h"
 #include "io/metrics/metrics.h"
 #include "io/net/connection_table.h"
 #include "io/net/frame_buffer.h"
@@ -42,7 +43,7 @@ struct ConnectionLimits {
   uint64_t max_response_bytes = 0;  // estimated total size of the responses to those requests
   uint64_t max_unsent_bytes = 0;    // size of the responses that are not yet written
   // The memory budget of all connections of the server. See ServerConnection::try_make_room().
-  uint64_t max_held_bytes = UINT64_MAX;
+  BufferBudget budget{};
 };
 
 // State shared by a server and its connections, which can outlive the server.
@@ -76,7 +77,7 @@ struct SharedServerState {
   UnauthenticatedPool unauthenticated_pool;
   ConnectionTable<ServerConnection> table;
   ResumeQueue<ServerConnection> resume_queue{loop};
-  uint64_t held_bytes = 0;          // the memory of all connections, see limits.max_held_bytes
+  BufferBudget budget = limits.budget;
   uint64_t next_eviction_us = 0;    // limits the rate of unsuccessful searches for a connection
   bool serves_only_probes = false;  // applies to new connections; see ProtocolServer::stop()
   bool is_stopped = false;          // the server is destroyed: pending handlers do nothing
@@ -173,10 +174,10 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
     } else if (holding_since_us_ == 0) {
       holding_since_us_ = last_active_us_;
     }
-    shared_->held_bytes += bytes - std::exchange(charged_bytes_, bytes);
+    shared_->budget.update(std::exchange(charged_bytes_, bytes), bytes);
   }
   bool holds_memory() const { return holding_since_us_ != 0; }
-  bool is_within_budget() const { return shared_->held_bytes <= shared_->limits.max_held_bytes; }
+  bool is_within_budget() const { return !shared_->budget.is_exceeded(); }
   // Returns is_within_budget(), after closing connections that have kept memory for too long.
   bool try_make_room();
   size_t unsent_bytes() const { return out_.size() + write_buffer_.size(); }

@@ -294,7 +294,7 @@ TEST_CASE("access: probes succeed while users hold all connections") {
 }
 
 TEST_CASE("access: unauthenticated clients do not use the memory budget of users") {
-  FrameFixture f({.max_held_bytes = 100});
+  FrameFixture f({.budget = BufferBudget(100)});
   SUBCASE("no anonymous user") { set_users(f, {}); }
   SUBCASE("anonymous may only monitor") { set_users(f, {{22, "anonymous", {}, kWatcher.grants}}); }
   RawClient attacker(f.port), admin(f.port);

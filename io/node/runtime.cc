@@ -52,11 +52,9 @@ ShardLoop::Options loop_options(const RuntimeOptions& options, uint16_t index,
   loop.frames.max_connections = per_shard(options.descriptors.tcp_connections, shards);
   loop.frames.max_frame_bytes = options.max_frame_bytes;
   loop.frames.idle_timeout_ms = options.idle_timeout_ms;
-  loop.frames.max_held_bytes = options.max_held_bytes / shards;
   loop.redis = {.max_connections = per_shard(options.descriptors.redis_connections, shards),
                 .max_request_bytes = options.max_frame_bytes,
-                .idle_timeout_ms = options.idle_timeout_ms,
-                .max_held_bytes = options.max_held_bytes / shards};
+                .idle_timeout_ms = options.idle_timeout_ms};
   loop.redis_node = std::move(redis_node);
   loop.http.max_connections = per_shard(options.descriptors.http_connections, shards);
   loop.http.idle_timeout_ms = options.idle_timeout_ms;
@@ -182,8 +180,12 @@ void Runtime::Impl::make_shards() {
   };
   std::vector<ShardLoop*> loops;
   std::vector<boost::asio::io_context*> contexts;
+  const BufferBudget frame_budget(options.max_held_bytes, options.node.shards);
+  const BufferBudget redis_budget(options.max_held_bytes, options.node.shards);
   for (uint16_t index = 0; index < options.node.shards; ++index) {
     ShardLoop::Options loop = loop_options(options, index, recordings.get(), redis_node);
+    loop.frames.budget = frame_budget.for_shard(index);
+    loop.redis.budget = redis_budget.for_shard(index);
     loop.activity = activity;
     if (index == 0) loop.keyspace = keyspace.get();
     shards.push_back(std::make_unique<ShardLoop>(std::move(loop), *store, admin_service, peers,

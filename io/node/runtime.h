@@ -47,8 +47,8 @@ struct RuntimeOptions {
   std::string recorder_dir;
 
   DescriptorBudget descriptors;  // total for all shards
-  // The memory limit for client connections, summed over all shards. The binary protocol and the
-  // Redis protocol each have a limit of this size.
+  // The memory budget for client connections (see BufferBudget). The binary protocol and the Redis
+  // protocol each have a budget of this size.
   uint64_t max_held_bytes = 256ull << 20;
   uint32_t max_frame_bytes = 16u << 20;
   uint64_t idle_timeout_ms = 60000;

@@ -17,7 +17,7 @@ ConnectionLimits redis_limits(const RedisServerOptions& options) {
           .max_request_bytes = 16u << 20,
           .max_response_bytes = 8u << 20,
           .max_unsent_bytes = 64u << 20,
-          .max_held_bytes = options.max_held_bytes};
+          .budget = options.budget};
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "io/connection/buffer_budget.h"
 #include "io/connection/protocol_server.h"
 #include "io/redis/redis_node_state.h"
 
@@ -19,7 +20,7 @@ struct RedisServerOptions {
   uint32_t max_request_bytes = 16u << 20;
   // Closes a connection that has not logged in, or does not read its replies; 0 = never.
   uint64_t idle_timeout_ms = 60000;
-  uint64_t max_held_bytes = 256ull << 20;  // memory limit for the buffers of all connections
+  BufferBudget budget{256ull << 20};  // for the buffers of all connections
 };
 
 class RedisServer final : public ProtocolServer {

@@ -107,7 +107,7 @@ TEST_CASE("frame limits: the request window stays small until responses prove to
 }
 
 TEST_CASE("frame limits: large responses beyond the memory limit are rejected, not buffered") {
-  FrameFixture fixture({.max_held_bytes = 4u << 20});
+  FrameFixture fixture({.budget = BufferBudget(4u << 20)});
   fixture.backend.hold_requests = true;
   RawClient client(fixture.port);
   std::string stream;
@@ -131,8 +131,25 @@ TEST_CASE("frame limits: large responses beyond the memory limit are rejected, n
   CHECK(values + rejected == 10);
 }
 
+TEST_CASE("frame limits: a shard may use the memory that others leave, and always its own share") {
+  const BufferBudget node(16u << 20, 16);
+  BufferBudget other_shard = node.for_shard(1);
+  FrameFixture fixture({.budget = node});
+  const auto can_put = [&](size_t bytes) {
+    RawClient client(fixture.port);
+    client.try_send(put_frame(1, "k", std::string(bytes, 'v')));
+    return read_response(client).has_ok();
+  };
+  CHECK(can_put(4u << 20));
+  other_shard.update(0, 16u << 20);
+  CHECK(can_put(200u << 10));
+  CHECK(!can_put(4u << 20));
+  other_shard.update(16u << 20, 0);
+  CHECK(can_put(4u << 20));
+}
+
 TEST_CASE("frame limits: the total memory for incomplete frames is bounded") {
-  FrameFixture fixture({.max_held_bytes = 1u << 20});
+  FrameFixture fixture({.budget = BufferBudget(1u << 20)});
   RawClient client(fixture.port);
   const std::string large = put_frame(1, "k", std::string(4u << 20, 'v'));
   client.try_send(large);
@@ -144,7 +161,7 @@ TEST_CASE("frame limits: the total memory for incomplete frames is bounded") {
 }
 
 TEST_CASE("frame limits: an idle connection with an incomplete frame is evicted for others") {
-  FrameFixture fixture({.max_held_bytes = 3u << 20});
+  FrameFixture fixture({.budget = BufferBudget(3u << 20)});
   const std::string large = put_frame(1, "k", std::string(2u << 20, 'v'));
   RawClient holder(fixture.port);
   holder.send(large.substr(0, large.size() - 1));

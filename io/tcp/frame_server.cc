@@ -17,7 +17,7 @@ ConnectionLimits frame_limits(const FrameServerOptions& options) {
           .max_request_bytes = 16u << 20,
           .max_response_bytes = 8u << 20,
           .max_unsent_bytes = options.max_unsent_bytes,
-          .max_held_bytes = options.max_held_bytes};
+          .budget = options.budget};
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "io/connection/buffer_budget.h"
 #include "io/connection/protocol_server.h"
 
 namespace vordb::io {
@@ -22,7 +23,7 @@ struct FrameServerOptions {
   uint64_t max_unsent_bytes = 1u << 20;  // per connection; reading pauses above this limit
   // The memory limit for all connections together. It covers incomplete frames, requests in flight
   // and unsent responses.
-  uint64_t max_held_bytes = 256ull << 20;
+  BufferBudget budget{256ull << 20};
 };
 
 class FrameServer final : public ProtocolServer {
