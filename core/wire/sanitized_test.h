@@ -9,13 +9,6 @@ inline constexpr bool kSanitized = true;
 inline constexpr bool kSanitized = false;
 #endif
 
-// Shards per node in tests. ThreadSanitizer needs several to find data races.
-#if defined(__SANITIZE_THREAD__)
-inline constexpr int kShards = 3;
-#else
-inline constexpr int kShards = 1;
-#endif
-
 // Multiplier for timeouts in tests.
 inline constexpr int kTimeoutScale = kSanitized ? 10 : 1;
 

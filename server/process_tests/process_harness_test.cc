@@ -26,6 +26,9 @@
 namespace vordb::server {
 namespace {
 
+// A node has several shards by default on most machines, and only shard 0 runs the membership.
+constexpr int kShards = 3;
+
 std::vector<std::string> child_environment(const std::map<std::string, std::string>& added) {
   std::vector<std::string> result;
   for (char** variable = environ; *variable; ++variable) {

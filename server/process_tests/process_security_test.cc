@@ -138,7 +138,8 @@ TEST_CASE(
 
 TEST_CASE("security: a new node will not start unprotected, and an upgraded node only warns") {
   TempDir dir;
-  NodeProcess node(dir.path() + "/data");
+  // More shards than CPUs would add a warning to the log.
+  NodeProcess node(dir.path() + "/data", {"--shards", "1"});
   const std::vector<std::string> exposed = {"--host", "0.0.0.0", "--advertise", "127.0.0.1"};
   const auto fails_to_start = [&](const std::vector<std::string>& flags) {
     node.kill_hard();

@@ -151,7 +151,7 @@ class Node:
         self.data_dir = test.directory / name
         self.environment = dict(ENVIRONMENT)
         self.flags = ["--node-id", name, "--data-dir", self.data_dir, "--http-port", self.http_port,
-                      "--tcp-port", self.tcp_port, "--cluster-port", cluster_port, "--shards", 1,
+                      "--tcp-port", self.tcp_port, "--cluster-port", cluster_port, "--shards", 2,
                       "--ring-size", 64, "--column-families", 2, *flags]
         self.process = None
 
