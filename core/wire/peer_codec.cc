@@ -497,6 +497,15 @@ ActorKind peer_target(const pb::PeerMessage& message) {
   }
 }
 
+ShardRange destination_shards(const pb::PeerMessage& message, uint16_t shards) {
+  if (message.has_digest()) return {0, shards};
+  const ActorKind kind = peer_target(message);
+  const uint32_t shard = kind == ActorKind::kVnode         ? message.partition() % shards
+                         : kind == ActorKind::kCoordinator ? message.shard()
+                                                           : 0;
+  return shard < shards ? ShardRange{uint16_t(shard), uint16_t(shard + 1)} : ShardRange{};
+}
+
 bool is_between_vnodes(const pb::PeerMessage& message) {
   switch (message.body_case()) {
     case Body::kDelta:

@@ -29,6 +29,19 @@ absl::StatusOr<Envelope> from_peer(const pb::PeerMessage& message);
 // Returns the kind of actor that receives the message.
 ActorKind peer_target(const pb::PeerMessage& message);
 
+// The shards from `begin` up to, but not including, `end`.
+struct ShardRange {
+  uint16_t begin = 0;
+  uint16_t end = 0;
+  bool empty() const { return begin == end; }
+};
+
+// Returns the shards that receive the message on a node with `shards` shards: that of a vnode's
+// partition, that of a coordinator, or shard 0 for the membership. A digest goes to all shards,
+// because its sender may have another number of them. The range is empty if the coordinator does
+// not exist. The server and the simulator must both route with this function.
+ShardRange destination_shards(const pb::PeerMessage& message, uint16_t shards);
+
 // Whether the message is from one vnode to another. False for an anti-entropy digest, which shards
 // exchange.
 bool is_between_vnodes(const pb::PeerMessage& message);

@@ -35,20 +35,6 @@ constexpr size_t kBatchSlackBytes = 2u << 20;
 constexpr size_t kArenaBytes = 4096;
 constexpr uint64_t kPeerSweepMs = 1000;
 
-// Returns the destination shard of a message, or nullopt if this node has no such shard.
-std::optional<uint16_t> shard_of(const pb::PeerMessage& message, uint16_t shards) {
-  switch (peer_target(message)) {
-    case ActorKind::kMembership:
-      return uint16_t{0};
-    case ActorKind::kVnode:
-      return uint16_t(message.partition() % shards);
-    case ActorKind::kCoordinator:
-      break;
-  }
-  if (message.shard() >= shards) return std::nullopt;
-  return uint16_t(message.shard());
-}
-
 }  // namespace
 
 struct PeerReceiver::Impl {
@@ -281,15 +267,27 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
       received_.message = received_.arena->make<pb::PeerMessage>(bytes.size());
       const absl::Status read = read_peer_message(bytes, received_.message);
       if (!read.ok()) return close_on_invalid_input(std::string(read.message()));
-      const bool known = received_.message->body_case() != pb::PeerMessage::BODY_NOT_SET;
-      const std::optional<uint16_t> shard =
-          known ? shard_of(*received_.message, receiver_->routes.shards) : std::nullopt;
-      if (shard) {
-        receiver_->routes.to_shard(*shard, received_);
-      } else {
-        ++shared.counters.dropped_inbound;
-      }
+      route();
     }
+  }
+
+  // Passes `received_` to its last destination shard, and a copy to each of the others.
+  void route() {
+    const Routes& routes = receiver_->routes;
+    const pb::PeerMessage& message = *received_.message;
+    const ShardRange to = destination_shards(message, routes.shards);
+    if (to.empty() || message.body_case() == pb::PeerMessage::BODY_NOT_SET) {
+      ++receiver_->shared->counters.dropped_inbound;
+      return;
+    }
+    const auto last = uint16_t(to.end - 1);
+    for (uint16_t shard = to.begin; shard < last; ++shard) {
+      ReceivedMessage copy{received_.addressing, std::make_unique<MessageArena>(kArenaBytes)};
+      copy.message = copy.arena->make<pb::PeerMessage>();
+      *copy.message = message;
+      routes.to_shard(shard, copy);
+    }
+    routes.to_shard(last, received_);
   }
 
   void respond(const std::string& bytes) {

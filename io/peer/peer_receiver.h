@@ -26,7 +26,8 @@ class PeerReceiver {
  public:
   struct Routes {
     uint16_t shards = 1;
-    // Called on the loop's thread for each message. The callee may move from its argument.
+    // Called on the loop's thread for each message and destination. The callee may move from its
+    // argument.
     std::function<void(uint16_t shard, ReceivedMessage& received)> to_shard;
     // Called after all messages from one socket read have been passed to `to_shard`.
     std::function<void()> end_of_batch;

@@ -533,8 +533,6 @@ void SimNode::dispatch(const Event& event) {
 
 // Routes peer messages to the shards of a SimNode and checks them against the message table.
 
-// A vnode message goes to the shard of its placement, a response to its coordinator's shard, a
-// digest to all shards, and any other message to membership on shard 0.
 void SimNode::handle_peer_message(const Event& event) {
   const std::optional<PeerBytes> arrived = host_->take_peer_message(event);
   pb::PeerMessage message;
@@ -543,22 +541,12 @@ void SimNode::handle_peer_message(const Event& event) {
     return host_->findings().record_violation(Property::kProtocolConformance,
                                               name_ + ": " + std::string(read.message()));
   }
-  const ActorKind kind = peer_target(message);
-  uint32_t first = 0;
-  uint32_t shards = 1;
-  if (message.has_digest()) {
-    shards = options_.shards;
-  } else if (kind == ActorKind::kVnode) {
-    first = message.partition() % options_.shards;
-  } else if (kind == ActorKind::kCoordinator) {
-    first = message.shard();
-  }
-  if (first + shards > options_.shards)
-    return record_coverage(message, ReceiverState::kInvalidTarget);
+  const ShardRange to = destination_shards(message, options_.shards);
+  if (to.empty()) return record_coverage(message, ReceiverState::kInvalidTarget);
   const uint32_t start_id = start_id_;
-  for (uint32_t shard = first; shard < first + shards && start_id == start_id_; ++shard) {
-    deliver_to_shard(arrived->addressing, message, uint16_t(shard));
-    after_call(uint16_t(shard));
+  for (uint16_t shard = to.begin; shard < to.end && start_id == start_id_; ++shard) {
+    deliver_to_shard(arrived->addressing, message, shard);
+    after_call(shard);
   }
 }
 

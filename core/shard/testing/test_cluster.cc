@@ -106,17 +106,10 @@ bool TestCluster::deliver(size_t node, const Addressing& addressing,
                           const pb::PeerMessage& message) {
   if (!is_up(node)) return false;
   std::vector<Shard>& shards = edit(node).shards;
-  if (message.has_digest()) {
-    for (Shard& shard : shards) shard.on_peer_message(addressing, message, env(node));
-    return true;
-  }
-  const ActorKind kind = peer_target(message);
-  const size_t index = kind == ActorKind::kVnode         ? message.partition() % shards.size()
-                       : kind == ActorKind::kCoordinator ? message.shard()
-                                                         : 0;
-  if (index >= shards.size()) return false;
-  shards[index].on_peer_message(addressing, message, env(node));
-  return true;
+  const ShardRange to = destination_shards(message, uint16_t(shards.size()));
+  for (uint16_t shard = to.begin; shard < to.end; ++shard)
+    shards[shard].on_peer_message(addressing, message, env(node));
+  return !to.empty();
 }
 
 void TestCluster::deliver(size_t node, DiskEvent event) {
