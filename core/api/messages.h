@@ -274,8 +274,10 @@ struct Broadcast {
   bool follows_loss = false;  // set by the receiver: that previous publication has not arrived
 
   std::string command = {};  // in RESP; empty if the message only reports the offset
+  // Set only within a node: `shard` passes this client's publication to shard 0, which sends it.
+  std::optional<ClientId> client = {};
   VORDB_FIELDS(Broadcast, from, shard, query, stream, offset, previous_age_us, wants_ack,
-               follows_loss, command)
+               follows_loss, command, client)
 };
 
 // The result of a query, or the acknowledgement of a stream up to `offset`.
@@ -285,7 +287,8 @@ struct BroadcastReply {
   uint64_t stream = 0;
   uint64_t offset = 0;
   std::string result = {};
-  VORDB_FIELDS(BroadcastReply, from, query, stream, offset, result)
+  std::optional<ClientId> client = {};  // only within a node: this client's publication is sent
+  VORDB_FIELDS(BroadcastReply, from, query, stream, offset, result, client)
 };
 
 // Coordinator -> the key's shard on the same node: add the writes that a reply shows to the node

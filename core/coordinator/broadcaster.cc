@@ -17,8 +17,6 @@ constexpr uint64_t kQueryRetryUs = 200'000;
 // A message of an earlier process can arrive after those of its successor.
 constexpr size_t kRememberedStreams = 4;
 
-uint64_t window_bytes(const Turn& turn) { return kBroadcastWindowBytes / turn.options.shards; }
-
 uint64_t stream_bytes(const std::string& command) {
   return command.empty() ? 0 : command.size() + kPublicationOverheadBytes;
 }
@@ -47,12 +45,16 @@ void finish_broadcast(ClientId client, std::vector<std::string> responses, Turn&
 }  // namespace
 
 void Broadcaster::submit(ClientRequest&& request, Turn& turn) {
-  Request pending{request.client, std::move(request.value),
-                  turn.env.clock.monotonic_us() + kBroadcastTimeoutUs};
   if (!request.all_replicas) {
-    waiting_.push_back(std::move(pending));
-    return send_waiting(turn);
+    if (shard_ == 0) return enqueue(request.client, shard_, std::move(request.value), turn);
+    if (!turn.configuration.has_other_members(turn.node))
+      return finish_broadcast(request.client, {}, turn);
+    return send_broadcast(
+        /*to=*/0, {.shard = shard_, .command = std::move(request.value), .client = request.client},
+        turn);
   }
+  Request pending{request.client, std::move(request.value),
+                  turn.env.clock.monotonic_us() + kBroadcastTimeoutUs, shard_};
   if (++next_query_ == 0) ++next_query_;
   queries_.emplace(next_query_, Query{std::move(pending)});
   advance_query(next_query_, turn);
@@ -62,7 +64,7 @@ void Broadcaster::tick(Turn& turn) {
   std::erase_if(receivers_,
                 [&](const auto& row) { return !turn.configuration.is_member(row.first); });
   std::erase_if(inbound_,
-                [&](const auto& row) { return !turn.configuration.is_member(row.first.first); });
+                [&](const auto& row) { return !turn.configuration.is_member(row.first); });
   // An empty publication requests an acknowledgement, and reveals the loss of the last ones.
   for (auto& [node, progress] : receivers_) {
     if (!turn.peers.is_available(node)) {
@@ -85,7 +87,7 @@ Broadcaster::Receiver& Broadcaster::receiver(NodeNumber node) {
 
 bool Broadcaster::has_room(NodeNumber node, const Turn& turn) {
   return offset_ - receiver(node).released <
-         (turn.peers.is_available(node) ? window_bytes(turn) : kUnavailableWindowBytes);
+         (turn.peers.is_available(node) ? kBroadcastWindowBytes : kUnavailableWindowBytes);
 }
 
 Broadcast Broadcaster::stream_position(const Turn& turn) const {
@@ -93,6 +95,12 @@ Broadcast Broadcaster::stream_position(const Turn& turn) const {
           .stream = stream_,
           .offset = offset_,
           .previous_age_us = turn.env.clock.monotonic_us() - last_publication_us_};
+}
+
+void Broadcaster::enqueue(ClientId client, uint16_t shard, std::string command, Turn& turn) {
+  waiting_.push_back(
+      {client, std::move(command), turn.env.clock.monotonic_us() + kBroadcastTimeoutUs, shard});
+  send_waiting(turn);
 }
 
 void Broadcaster::send_waiting(Turn& turn) {
@@ -114,7 +122,7 @@ void Broadcaster::send_waiting(Turn& turn) {
 
 void Broadcaster::publish(Request&& request, Turn& turn) {
   const uint64_t end = offset_ + stream_bytes(request.command);
-  const uint64_t ack_interval = window_bytes(turn) / 4;
+  const uint64_t ack_interval = kBroadcastWindowBytes / 4;
   Broadcast message = stream_position(turn);
   message.wants_ack = end / ack_interval != offset_ / ack_interval;
   message.command = std::move(request.command);
@@ -123,7 +131,9 @@ void Broadcaster::publish(Request&& request, Turn& turn) {
   }
   offset_ = end;
   last_publication_us_ = turn.env.clock.monotonic_us();
-  finish_broadcast(request.client, {}, turn);
+  if (request.shard == shard_) return finish_broadcast(request.client, {}, turn);
+  turn.outbox.push_back(
+      {{ActorKind::kCoordinator, request.shard, {}}, BroadcastReply{.client = request.client}});
 }
 
 // ---- queries
@@ -149,6 +159,7 @@ void Broadcaster::advance_query(uint64_t id, Turn& turn) {
 }
 
 void Broadcaster::receive(BroadcastReply&& reply, Turn& turn) {
+  if (reply.client) return finish_broadcast(*reply.client, {}, turn);
   if (const auto query = queries_.find(reply.query); query != queries_.end()) {
     query->second.responses.try_emplace(reply.from, std::move(reply.result));
     return advance_query(reply.query, turn);
@@ -164,7 +175,7 @@ void Broadcaster::receive(BroadcastReply&& reply, Turn& turn) {
 // ---- receiving
 
 Broadcaster::InboundStream& Broadcaster::inbound_stream(const Broadcast& message) {
-  std::vector<InboundStream>& streams = inbound_[{message.from, message.shard}];
+  std::vector<InboundStream>& streams = inbound_[message.from];
   for (InboundStream& stream : streams) {
     if (stream.id == message.stream) return stream;
   }
@@ -173,6 +184,8 @@ Broadcaster::InboundStream& Broadcaster::inbound_stream(const Broadcast& message
 }
 
 void Broadcaster::receive(Broadcast&& message, Turn& turn) {
+  if (message.client)
+    return enqueue(*message.client, message.shard, std::move(message.command), turn);
   if (message.query != 0) return turn.env.network.deliver_broadcast(message);
   InboundStream& stream = inbound_stream(message);
   if (message.offset >= stream.next_offset) {

@@ -2,8 +2,9 @@
 // docs/internals/scripts.md). Their meaning is up to the driver (Network::deliver_broadcast()).
 //
 // A *publication* is delivered at most once, in order, and gets no response. The publications of
-// one shard and process form a *stream*, in which each has a byte offset. A receiver detects a loss
-// by a skipped offset. A *query* is repeated until all available members have responded.
+// one process form a *stream*, in which each has a byte offset. A receiver detects a loss by a
+// skipped offset. Shard 0 sends the stream, so that the publishers on all shards share one window.
+// A *query* is repeated until all available members have responded.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +12,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "core/coordinator/state/turn.h"
@@ -34,7 +34,7 @@ class Broadcaster {
   size_t unfinished_requests() const { return waiting_.size() + queries_.size(); }
 
  private:
-  // The progress of this shard's stream at one member.
+  // The progress of the stream at one member.
   struct Receiver {
     uint64_t acknowledged = 0;  // the offset that it has confirmed
     uint64_t released = 0;      // the bytes before this offset no longer count as in flight
@@ -50,7 +50,8 @@ class Broadcaster {
     ClientId client = 0;
     std::string command;
     uint64_t deadline_us = 0;
-    VORDB_FIELDS(Request, client, command, deadline_us)
+    uint16_t shard = 0;  // the client's
+    VORDB_FIELDS(Request, client, command, deadline_us, shard)
   };
   struct Query {
     Request request;
@@ -62,6 +63,7 @@ class Broadcaster {
   Receiver& receiver(NodeNumber node);
   bool has_room(NodeNumber node, const Turn& turn);
   Broadcast stream_position(const Turn& turn) const;
+  void enqueue(ClientId client, uint16_t shard, std::string command, Turn& turn);
   void send_waiting(Turn& turn);
   void publish(Request&& request, Turn& turn);
   void advance_query(uint64_t id, Turn& turn);
@@ -75,8 +77,8 @@ class Broadcaster {
   std::deque<Request> waiting_;  // publications that wait for room; at most one per connection
   uint64_t next_query_ = 0;
   std::map<uint64_t, Query> queries_;
-  // The latest streams of each sender's node and shard, the newest last.
-  std::map<std::pair<NodeNumber, uint16_t>, std::vector<InboundStream>> inbound_;
+  // The latest streams of each sender, the newest last.
+  std::map<NodeNumber, std::vector<InboundStream>> inbound_;
   VORDB_FIELDS(Broadcaster, shard_, stream_, offset_, last_publication_us_, receivers_, waiting_,
                next_query_, queries_, inbound_)
 };

@@ -314,15 +314,20 @@ TEST_CASE_FIXTURE(Cluster, "P1: a publisher waits for a slow member, but only fo
   harness.link_filter = [&](size_t, size_t to, const pb::PeerMessage& m) {
     return to == b && m.has_broadcast();
   };
-  CHECK(harness.execute(a, publish));
-  publish.value = "second";
+  // Any shard can use the node's whole window.
+  for (int i = 0; i < 2; ++i) {
+    const ClientId client = harness.submit(a, publish, /*shard=*/1);
+    harness.run_for(100);
+    CHECK(harness.reply(client));
+  }
+  publish.value = "third";
   const ClientId waiting = harness.submit(a, publish);
   harness.run_for(900);
   CHECK_FALSE(harness.reply(waiting));
   harness.run_for(200);
   CHECK(harness.reply(waiting));
   CHECK(harness.execute(a, publish));
-  CHECK(harness.broadcasts(c).size() == 3);
+  CHECK(harness.broadcasts(c).size() == 4);
   harness.link_filter = nullptr;
   harness.run_for(200);
   REQUIRE(harness.broadcasts(b).size() == 1);

@@ -122,8 +122,9 @@ bool TestCluster::deliver_local(size_t node) {
   if (messages.empty()) return false;
   Envelope envelope = std::move(messages.front());
   messages.pop_front();
-  // The shard in a BroadcastReply is one of the other node.
-  const bool is_reply = std::holds_alternative<BroadcastReply>(envelope.message);
+  // The shard in the reply to a query is one of the other node.
+  const auto* reply = std::get_if<BroadcastReply>(&envelope.message);
+  const bool is_reply = reply != nullptr && !reply->client;
   Shard& shard = shard_of(node, is_reply ? ActorId{ActorKind::kCoordinator, 0, {}} : envelope.to);
   shard.on_message(std::move(envelope), env(node));
   return true;
