@@ -37,8 +37,7 @@ void ProtocolServer::schedule_timeout_check() {
 }
 
 void ProtocolServer::adopt(boost::asio::ip::tcp::socket socket) {
-  if (connection_count() + pending_accepts_ >=
-          shared_->limits.max_connections + shared_->reserved_connections &&
+  if (occupied_slots() >= shared_->limits.max_connections + shared_->reserved_connections &&
       !shared_->unauthenticated_pool.evict_one())
     return reject(Socket(std::move(socket)), Rejection::kTooManyConnections);
   ++pending_accepts_;

@@ -3,6 +3,7 @@
 // for the constructor, used by the loop's thread only.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -36,6 +37,8 @@ class ProtocolServer {
   void finish_revoked_connections();
 
   size_t connection_count() const { return shared_->table.count(); }
+  // The connections that count towards the limit, including TLS handshakes. Thread-safe.
+  size_t occupied_slots() const { return connection_count() + pending_accepts_; }
   // Whether all connections are closed, including those in a lingering close. While the
   // server serves probes, it only considers the connections from before stop().
   bool is_drained() const;
@@ -60,7 +63,7 @@ class ProtocolServer {
   void schedule_timeout_check();
 
   boost::asio::steady_timer timeout_timer_;
-  size_t pending_accepts_ = 0;  // clients in the TlsAcceptor
+  std::atomic<size_t> pending_accepts_ = 0;  // clients in the TlsAcceptor
   bool is_stopping_ = false;
 };
 

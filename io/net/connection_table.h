@@ -3,6 +3,7 @@
 // thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -69,7 +70,7 @@ class ConnectionTable {
     for (Slot& row : slots_) row.connection.reset();
   }
 
-  size_t count() const { return count_; }
+  size_t count() const { return count_; }  // thread-safe
 
  private:
   struct Slot {
@@ -79,7 +80,7 @@ class ConnectionTable {
 
   std::vector<Slot> slots_;
   std::deque<uint32_t> free_slots_;
-  size_t count_ = 0;
+  std::atomic<size_t> count_ = 0;
 };
 
 }  // namespace vordb::io

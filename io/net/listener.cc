@@ -2,6 +2,7 @@
 
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <utility>
 
@@ -43,9 +44,10 @@ void enable_keepalive(tcp::socket& socket) {
 
 struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
   Impl(boost::asio::io_context& io, std::vector<Target> shards)
-      : loop(io), targets(std::move(shards)), acceptor(io), pause(io) {}
+      : loop(io), targets(std::move(shards)), handoffs(targets.size()), acceptor(io), pause(io) {}
 
   error_code open(const tcp::endpoint& endpoint) {
+    protocol = endpoint.protocol();
     error_code error;
     if (acceptor.open(endpoint.protocol(), error)) return error;
     if (acceptor.set_option(tcp::acceptor::reuse_address(true), error)) return error;
@@ -55,15 +57,45 @@ struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
   }
 
   void accept() {
-    const Target& target = targets[next];
-    next = (next + 1) % targets.size();
-    acceptor.async_accept(
-        *target.loop, [self = shared_from_this(), &target](error_code error, tcp::socket socket) {
-          self->on_accept(target, error, std::move(socket));
-        });
+    acceptor.async_accept([self = shared_from_this()](error_code error, tcp::socket socket) {
+      self->on_accept(error, std::move(socket));
+    });
   }
 
-  void on_accept(const Target& target, error_code error, tcp::socket socket) {
+  size_t choose_target() {
+    size_t best = next;
+    size_t fewest = SIZE_MAX;
+    for (size_t step = 0; step < targets.size(); ++step) {
+      const size_t index = (next + step) % targets.size();
+      const size_t count = targets[index].connection_count() + handoffs[index];
+      if (count >= fewest) continue;
+      best = index;
+      fewest = count;
+    }
+    next = (best + 1) % targets.size();
+    return best;
+  }
+
+  // Moves the socket to the loop of another shard. After a failure, the connection is closed.
+  void hand_off(size_t index, tcp::socket socket) {
+    error_code error;
+    const int descriptor = socket.release(error);
+    if (error) return;
+    tcp::socket moved(*targets[index].loop);
+    if (moved.assign(protocol, descriptor, error)) {
+      close(descriptor);
+      return;
+    }
+    ++handoffs[index];
+    ++pending_handoffs;
+    boost::asio::post(*targets[index].loop, [self = shared_from_this(), index,
+                                             moved = std::move(moved)]() mutable {
+      self->targets[index].adopt(std::move(moved));
+      boost::asio::post(self->loop, [self, index] { self->on_handoff_done(index); });
+    });
+  }
+
+  void on_accept(error_code error, tcp::socket socket) {
     if (!acceptor.is_open()) return;
     if (error) {
       pause.expires_after(kAcceptPause);
@@ -75,26 +107,24 @@ struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
     error_code ignored;
     socket.set_option(tcp::no_delay(true), ignored);
     enable_keepalive(socket);
-    if (target.loop == &loop) {
-      target.adopt(std::move(socket));
+    if (const size_t index = choose_target(); targets[index].loop == &loop) {
+      targets[index].adopt(std::move(socket));
     } else {
-      boost::asio::post(*target.loop,
-                        [self = shared_from_this(), &target, moved = std::move(socket)]() mutable {
-                          target.adopt(std::move(moved));
-                          boost::asio::post(self->loop, [self] { self->on_handoff_done(); });
-                        });
-      if (++pending_handoffs >= kMaxPendingHandoffs) return;
+      hand_off(index, std::move(socket));
     }
-    accept();
+    if (pending_handoffs < kMaxPendingHandoffs) accept();
   }
 
-  void on_handoff_done() {
+  void on_handoff_done(size_t index) {
+    --handoffs[index];
     const bool was_full = pending_handoffs-- >= kMaxPendingHandoffs;
     if (was_full && acceptor.is_open()) accept();
   }
 
   boost::asio::io_context& loop;
   std::vector<Target> targets;
+  std::vector<size_t> handoffs;  // the connections on their way to each target
+  tcp protocol = tcp::v4();
   size_t next = 0;
   int pending_handoffs = 0;
   tcp::acceptor acceptor;

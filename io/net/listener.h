@@ -1,6 +1,7 @@
-// A listening socket that distributes connections to the shards round-robin. It sets SO_REUSEADDR,
-// so a killed node can restart immediately, but not SO_REUSEPORT, so a second server on the same
-// port fails to bind.
+// A listening socket that passes each connection to the shard with the fewest, and round-robin
+// among equals. Each shard has an equal part of the connection limit, so one is full only if all
+// are. The socket sets SO_REUSEADDR, so a killed node can restart immediately, but not
+// SO_REUSEPORT, so a second server on the same port fails to bind.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +22,8 @@ class Listener {
   struct Target {
     boost::asio::io_context* loop = nullptr;
     std::function<void(boost::asio::ip::tcp::socket)> adopt;
+    // Returns the shard's open connections. Called on the listener's thread.
+    std::function<size_t()> connection_count = [] { return size_t{0}; };
   };
 
   // Accepts on `loop`. `targets` must not be empty.

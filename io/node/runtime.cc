@@ -211,7 +211,10 @@ absl::Status Runtime::Impl::listen_on(uint16_t port, std::optional<Protocol> pro
       protocol ? loop->server(*protocol).adopt(std::move(socket))
                : loop->peers().adopt(std::move(socket));
     };
-    targets.push_back({&shard->loop(), adopt});
+    const auto connection_count = [loop = shard.get(), protocol] {
+      return protocol ? loop->server(*protocol).occupied_slots() : loop->peers().connection_count();
+    };
+    targets.push_back({&shard->loop(), adopt, connection_count});
   }
   auto listener = std::make_unique<Listener>(shards.front()->loop(), std::move(targets));
   absl::Status status = listener->listen(options.host, port);

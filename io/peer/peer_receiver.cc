@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <atomic>
 #include <optional>
 #include <set>
 #include <string>
@@ -52,7 +53,8 @@ struct PeerReceiver::Impl {
   Routes routes;
   boost::asio::steady_timer sweep;
   std::set<std::shared_ptr<Connection>> connections;
-  UnauthenticatedPool unauthenticated;  // until the handshake is accepted
+  std::atomic<size_t> connection_count = 0;  // the size of `connections`, for other threads
+  UnauthenticatedPool unauthenticated;       // until the handshake is accepted
   bool stopped = false;
 };
 
@@ -99,7 +101,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     socket_.close();
     receiver_->unauthenticated.remove(pool_id_);
     if (counted_plain_) --receiver_->shared->counters.plaintext_connections;
-    receiver_->connections.erase(this->shared_from_this());
+    receiver_->connection_count -= receiver_->connections.erase(this->shared_from_this());
   }
 
   void close_if_timed_out(uint64_t now_us) {
@@ -369,6 +371,7 @@ void PeerReceiver::adopt(tcp::socket socket) {
   }
   auto connection = std::make_shared<Impl::Connection>(std::move(socket), impl_);
   impl_->connections.insert(connection);
+  ++impl_->connection_count;
   connection->start();
 }
 
@@ -377,6 +380,6 @@ void PeerReceiver::close_revoked() {
   for (const auto& connection : all) connection->close_if_revoked();
 }
 
-size_t PeerReceiver::connection_count() const { return impl_->connections.size(); }
+size_t PeerReceiver::connection_count() const { return impl_->connection_count; }
 
 }  // namespace vordb::io

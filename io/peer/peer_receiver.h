@@ -47,7 +47,7 @@ class PeerReceiver {
   // Closes the connections that were authenticated with a revoked secret.
   void close_revoked();
 
-  size_t connection_count() const;
+  size_t connection_count() const;  // thread-safe
 
  private:
   struct Impl;

@@ -217,6 +217,22 @@ class ConnectionTest(LimitTest):
             for holder in holders:
                 holder.close()
 
+    def start_many_shards(self, *flags):
+        self.nodes = [self.make_node("a", "--durability", "buffered", *flags)]
+        self.nodes[0].flags[self.nodes[0].flags.index("--shards") + 1] = 16
+        self.start_nodes(self.nodes)
+        self.port = self.nodes[0].redis_port
+        return self.connect(self.port)
+
+    def test_the_connection_limit_applies_to_the_whole_node(self):
+        self.start_many_shards("--tcp-max-connections", 160)
+        # Round-robin assignment would put all open connections on every fourth shard.
+        for number in range(4 * 120):
+            client = self.connect(self.port)
+            self.assertEqual(client.call("PING"), b"PONG")
+            if number % 4:
+                client.close()
+
     def test_only_connections_that_hold_memory_time_out(self):
         pooled, holder = self.start(1, "--idle-timeout-ms", 200), self.connect(self.port)
         holder.socket.settimeout(20)
