@@ -52,8 +52,10 @@ void ProtocolServer::adopt(boost::asio::ip::tcp::socket socket) {
 void ProtocolServer::serve(Socket socket) {
   if (shared_->access.tls.should_reject(socket))
     return reject(std::move(socket), Rejection::kTlsRequired);
+  if (is_stopping_ && !shared_->serves_only_probes)
+    return reject(std::move(socket), Rejection::kStopping);
   ConnectionSlotId slot_id;
-  if ((is_stopping_ && !shared_->serves_only_probes) || !shared_->table.reserve(&slot_id))
+  if (!shared_->table.reserve(&slot_id))
     return reject(std::move(socket), Rejection::kTooManyConnections);
   const std::shared_ptr<ServerConnection> connection = make_connection(std::move(socket), slot_id);
   shared_->table.insert(slot_id, connection);
@@ -61,11 +63,10 @@ void ProtocolServer::serve(Socket socket) {
 }
 
 void ProtocolServer::reject(Socket socket, Rejection reason) {
-  if (reason == Rejection::kTooManyConnections) {
+  if (reason == Rejection::kTooManyConnections)
     shared_->metrics.on_connection_rejected(shared_->protocol);
-    // Sending an error to a TLS client would require a handshake.
-    if (shared_->access.tls.is_enabled()) return;
-  }
+  // The error is written to the transport, where a TLS client could not read it.
+  if (reason != Rejection::kTlsRequired && shared_->access.tls.is_enabled()) return;
   shared_->closer.write_and_close(encode_rejection(reason), std::move(socket.transport()));
 }
 

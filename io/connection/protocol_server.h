@@ -46,7 +46,7 @@ class ProtocolServer {
   bool has_in_flight() const;
 
  protected:
-  enum class Rejection : uint8_t { kTooManyConnections, kTlsRequired };
+  enum class Rejection : uint8_t { kTooManyConnections, kStopping, kTlsRequired };
 
   explicit ProtocolServer(std::shared_ptr<SharedServerState> shared);
 

@@ -35,6 +35,8 @@ std::shared_ptr<ServerConnection> RedisServer::make_connection(Socket socket,
 }
 
 std::string RedisServer::encode_rejection(Rejection reason) {
+  if (reason == Rejection::kStopping)
+    return "-LOADING this node is shutting down; retry on another node\r\n";
   return reason == Rejection::kTooManyConnections
              ? "-ERR max number of clients reached\r\n"
              : "-ERR this port requires TLS; for redis-cli, use --tls --cacert FILE\r\n";

@@ -179,6 +179,15 @@ TEST_CASE("frame limits: an idle connection with an incomplete frame is evicted 
   CHECK(holder.read_to_end() == "");
 }
 
+TEST_CASE("frame limits: a stopping server does not blame the connection limit") {
+  FrameFixture fixture;
+  fixture.thread.run([&] { fixture.server->stop(); });
+  RawClient client(fixture.port);
+  const pb::Response response = read_response(client);
+  CHECK(response.error().outcome() == pb::REJECTED);
+  CHECK(response.error().message() == "this node is shutting down");
+}
+
 TEST_CASE("frame limits: connections over the limit get an error response") {
   FrameFixture fixture({.max_connections = 2});
   RawClient first(fixture.port), second(fixture.port);

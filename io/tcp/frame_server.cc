@@ -39,6 +39,9 @@ std::string FrameServer::encode_rejection(Rejection reason) {
           ? ClientError{ErrorCode::kUnavailable, Outcome::kRejected, "too many connections",
                         "close unused connections, or raise tcp_max_connections and the open file "
                         "limit"}
+      : reason == Rejection::kStopping
+          ? ClientError{ErrorCode::kNotReady, Outcome::kRejected, "this node is shutting down",
+                        "retry on another node"}
           : ClientError{ErrorCode::kBadRequest, Outcome::kRejected, "this port requires TLS",
                         "connect with TLS; for vordb-cli, use --ca-file or --tls"};
   std::string frame;
