@@ -144,7 +144,7 @@ io::RuntimeOptions runtime_options(const Settings& settings, const std::string& 
   options.descriptors = descriptors;
   options.cpus = process_limits().cpus;
   options.max_frame_bytes = uint32_t(settings.tcp_max_message_size_mb << 20);
-  // An eighth of the memory, but enough for the largest frame on every shard.
+  // An eighth of the memory or the largest frame on every shard, up to the default.
   options.max_held_bytes =
       std::min(options.max_held_bytes, std::max((process_limits().memory_mb << 20) / 8,
                                                 2 * settings.shards * options.max_frame_bytes));

@@ -1,9 +1,9 @@
 // The memory budget for the connection buffers of one protocol, as seen by one shard.
 //
-// Each shard is guaranteed an equal share, because it cannot evict the connections of another
-// shard. It may exceed its share while the node as a whole is within the budget, so the largest
-// request or response does not depend on the number of shards. The node uses less than twice the
-// budget, plus the allocations that exceed it.
+// Each shard is guaranteed an equal share. It may borrow more while the node as a whole is within
+// the budget, so the largest request or response does not depend on the number of shards. The node
+// uses less than twice the budget, plus the allocations that exceed it. A shard cannot evict the
+// connections of another, so it reports a shortage, which the others look for periodically.
 #pragma once
 
 #include <atomic>
@@ -34,17 +34,31 @@ class BufferBudget {
     own.bytes.store(own.load() - old_bytes + new_bytes, std::memory_order_relaxed);
   }
 
+  bool is_borrowing() const { return (*usage_)[shard_].load() > share_bytes_; }
+
   bool is_exceeded() const {
-    if ((*usage_)[shard_].load() <= share_bytes_) return false;
+    if (!is_borrowing()) return false;
     uint64_t total = 0;
     for (const Usage& usage : *usage_) total += usage.load();
     return total > max_bytes_;
   }
 
+  void report_shortage() {
+    for (size_t shard = 0; shard < usage_->size(); ++shard) {
+      if (shard != shard_) (*usage_)[shard].has_shortage.store(true, std::memory_order_relaxed);
+    }
+  }
+
+  // Returns whether another shard has reported a shortage since the last call.
+  bool take_shortage() {
+    return (*usage_)[shard_].has_shortage.exchange(false, std::memory_order_relaxed);
+  }
+
  private:
-  // Every request updates its shard's usage, so each has its own cache line and a single writer.
+  // Every request updates its shard's usage, so each has its own cache line.
   struct alignas(64) Usage {
-    std::atomic<uint64_t> bytes{0};
+    std::atomic<uint64_t> bytes{0};  // has a single writer
+    std::atomic<bool> has_shortage{false};
     uint64_t load() const { return bytes.load(std::memory_order_relaxed); }
   };
 

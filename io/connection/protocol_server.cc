@@ -31,6 +31,7 @@ void ProtocolServer::schedule_timeout_check() {
     if (error || alive->is_stopped) return;
     const uint64_t now_us = steady_us();
     alive->table.for_each([&](ServerConnection& connection) { connection.check_timeouts(now_us); });
+    ServerConnection::return_borrowed_memory(*alive, now_us);
     alive->access.audit.report_omitted(now_us);
     schedule_timeout_check();
   });

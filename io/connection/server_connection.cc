@@ -214,27 +214,45 @@ bool ServerConnection::can_evict(uint64_t now_us) const {
           has_expired(holding_since_us_, kActiveHoldMs, now_us));
 }
 
-bool ServerConnection::try_make_room() {
-  if (is_within_budget()) return true;
-  const uint64_t now_us = steady_us();
-  if (now_us < shared_->next_eviction_us) return false;
+// Returns the connections that may be evicted, the largest first.
+std::vector<std::shared_ptr<ServerConnection>> ServerConnection::eviction_candidates(
+    SharedServerState& shared, uint64_t now_us) {
   std::vector<std::shared_ptr<ServerConnection>> holders;
-  shared_->table.for_each([&](ServerConnection& connection) {
+  shared.table.for_each([&](ServerConnection& connection) {
     if (connection.can_evict(now_us)) holders.push_back(connection.shared_from_this());
   });
   std::sort(holders.begin(), holders.end(),
             [](const auto& a, const auto& b) { return a->charged_bytes_ > b->charged_bytes_; });
-  for (const std::shared_ptr<ServerConnection>& holder : holders) {
+  return holders;
+}
+
+void ServerConnection::evict() {
+  shared_->metrics.on_connection_rejected(shared_->protocol);
+  login_.record_rejection(login_.user(), "connect", "",
+                          "evicted to free the memory of its buffers");
+  close();
+}
+
+bool ServerConnection::try_make_room() {
+  if (is_within_budget()) return true;
+  const uint64_t now_us = steady_us();
+  if (now_us < shared_->next_eviction_us) return false;
+  for (const std::shared_ptr<ServerConnection>& holder : eviction_candidates(*shared_, now_us)) {
     // A connection that has kept more than the others for too long does not displace them.
     if (holder.get() == this) return false;
-    shared_->metrics.on_connection_rejected(shared_->protocol);
-    holder->login_.record_rejection(holder->login_.user(), "connect", "",
-                                    "evicted to free the memory of its buffers");
-    holder->close();
+    holder->evict();
     if (is_within_budget()) return true;
   }
+  shared_->budget.report_shortage();
   shared_->next_eviction_us = now_us + kEvictionRetryUs;
   return false;
+}
+
+void ServerConnection::return_borrowed_memory(SharedServerState& shared, uint64_t now_us) {
+  if (!shared.budget.take_shortage() || !shared.budget.is_borrowing()) return;
+  for (const std::shared_ptr<ServerConnection>& holder : eviction_candidates(shared, now_us)) {
+    if (shared.budget.is_borrowing()) holder->evict();
+  }
 }
 
 // ---- closing ----

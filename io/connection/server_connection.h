@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "core/wire/client_codec.h"
 #include "io/access/client_access.h"
@@ -101,6 +102,9 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   void close();
   // Closes the connection if a timeout has expired.
   void check_timeouts(uint64_t now_us);
+  // If another shard is short of memory, closes connections that have kept it for too long, until
+  // this shard is within its share.
+  static void return_borrowed_memory(SharedServerState& shared, uint64_t now_us);
   // Whether a request has yet to get its response. Implemented by PipelinedConnection.
   virtual bool has_in_flight() const = 0;
   // Whether the connection was accepted during the shutdown, which does not wait for it.
@@ -207,6 +211,9 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
 
   void record_slow_request(const CompletedRequest& request, uint64_t duration_us);
   bool can_evict(uint64_t now_us) const;
+  static std::vector<std::shared_ptr<ServerConnection>> eviction_candidates(
+      SharedServerState& shared, uint64_t now_us);
+  void evict();
   void read();
   void on_read(boost::system::error_code error, size_t bytes);
   void on_written(boost::system::error_code error);

@@ -224,6 +224,14 @@ class ConnectionTest(LimitTest):
         self.port = self.nodes[0].redis_port
         return self.connect(self.port)
 
+    def test_stalled_readers_cannot_keep_the_memory_of_other_shards(self):
+        client = self.start_many_shards()
+        self.assertEqual(client.call("SET", "k", b"v" * 1_000_000), b"OK")
+        for _ in range(5):
+            self.connect(self.port).socket.sendall(encode("MGET", *["k"] * 60))
+            time.sleep(0.2)
+        wait_until("a large reply succeeds", lambda: isinstance(client.call("MGET", *["k"] * 100), list), timeout=20)
+
     def test_the_connection_limit_applies_to_the_whole_node(self):
         self.start_many_shards("--tcp-max-connections", 160)
         # Round-robin assignment would put all open connections on every fourth shard.
