@@ -38,7 +38,7 @@ std::string HttpServer::encode_rejection(Rejection reason) {
   const HttpResponse response =
       reason == Rejection::kTooManyConnections ? too_many_connections_error()
       : reason == Rejection::kStopping
-          ? http_error(503, "unavailable", "this node is shutting down; retry on another node")
+          ? http_error(503, "not_ready", "this node is shutting down; retry on another node")
           : http_error(
                 400, "bad_request",
                 "this port requires TLS; use https://, or vordb-cli with --ca-file or --tls");
