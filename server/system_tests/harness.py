@@ -151,8 +151,10 @@ class Node:
         self.data_dir = test.directory / name
         self.environment = dict(ENVIRONMENT)
         self.flags = ["--node-id", name, "--data-dir", self.data_dir, "--http-port", self.http_port,
-                      "--tcp-port", self.tcp_port, "--cluster-port", cluster_port, "--shards", 2,
+                      "--tcp-port", self.tcp_port, "--cluster-port", cluster_port,
                       "--ring-size", 64, "--column-families", 2, *flags]
+        if "--shards" not in flags:
+            self.flags += ["--shards", 2]
         self.process = None
 
     def start(self):

@@ -143,7 +143,7 @@ class ClusterTest(RedisTest):
         self.assertEqual([c.call("SCRIPT", "FLUSH"), a.call("SCRIPT", "EXISTS", name)], [b"OK", [0]])
 
     def test_a_queue_of_slow_scripts_does_not_block_the_node(self):
-        (client,) = self.start(1)
+        (client,) = self.start(1, "--shards", 1)
         client.call("SET", "k", 1)
         senders = [self.connect(self.nodes[0].redis_port) for _ in range(8)]
         for number, sender in enumerate(senders):
@@ -188,9 +188,7 @@ class ClusterTest(RedisTest):
         self.assertRaises(ConnectionResetError, subscriber.read)
 
     def test_messages_reach_all_nodes_in_order(self):
-        self.nodes = [self.make_node(name) for name in "abc"]
-        for shards, node in enumerate(self.nodes, 2):
-            node.flags[node.flags.index("--shards") + 1] = shards
+        self.nodes = [self.make_node(name, "--shards", shards) for shards, name in enumerate("abc", 2)]
         self.start_nodes(self.nodes)
         a, b, c = (self.connect(node.redis_port) for node in self.nodes)
         local = self.connect(self.nodes[0].redis_port)

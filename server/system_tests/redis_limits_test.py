@@ -217,15 +217,8 @@ class ConnectionTest(LimitTest):
             for holder in holders:
                 holder.close()
 
-    def start_many_shards(self, *flags):
-        self.nodes = [self.make_node("a", "--durability", "buffered", *flags)]
-        self.nodes[0].flags[self.nodes[0].flags.index("--shards") + 1] = 16
-        self.start_nodes(self.nodes)
-        self.port = self.nodes[0].redis_port
-        return self.connect(self.port)
-
     def test_stalled_readers_cannot_keep_the_memory_of_other_shards(self):
-        client = self.start_many_shards()
+        client = self.start(1, "--shards", 16)
         self.assertEqual(client.call("SET", "k", b"v" * 1_000_000), b"OK")
         for _ in range(5):
             self.connect(self.port).socket.sendall(encode("MGET", *["k"] * 60))
@@ -233,7 +226,7 @@ class ConnectionTest(LimitTest):
         wait_until("a large reply succeeds", lambda: isinstance(client.call("MGET", *["k"] * 100), list), timeout=20)
 
     def test_the_connection_limit_applies_to_the_whole_node(self):
-        self.start_many_shards("--tcp-max-connections", 160)
+        self.start(1, "--shards", 16, "--tcp-max-connections", 160)
         # Round-robin assignment would put all open connections on every fourth shard.
         for number in range(4 * 120):
             client = self.connect(self.port)
