@@ -23,8 +23,8 @@ ConnectionLimits redis_limits(const RedisServerOptions& options) {
 }  // namespace
 
 RedisServer::RedisServer(boost::asio::io_context& loop, Backend& backend,
-                         RedisServerOptions options, ShardMetrics& metrics, ClientAccess& access,
-                         std::shared_ptr<RedisNodeState> node)
+                         const RedisServerOptions& options, ShardMetrics& metrics,
+                         ClientAccess& access, std::shared_ptr<RedisNodeState> node)
     : ProtocolServer(std::make_shared<SharedRedisState>(loop, backend, metrics, access,
                                                         redis_limits(options), std::move(node))) {}
 

@@ -26,7 +26,7 @@ struct RedisServerOptions {
 class RedisServer final : public ProtocolServer {
  public:
   // All references must outlive the server.
-  RedisServer(boost::asio::io_context& loop, Backend& backend, RedisServerOptions options,
+  RedisServer(boost::asio::io_context& loop, Backend& backend, const RedisServerOptions& options,
               ShardMetrics& metrics, ClientAccess& access, std::shared_ptr<RedisNodeState> node);
 
  private:

@@ -16,7 +16,7 @@ namespace vordb::io {
 struct SharedFrameState : SharedServerState {
   SharedFrameState(boost::asio::io_context& io, Backend& node_backend, ShardMetrics& shard_metrics,
                    ClientAccess& client_access, const ConnectionLimits& connection_limits,
-                   FrameServerOptions server_options)
+                   const FrameServerOptions& server_options)
       : SharedServerState(io, node_backend, shard_metrics, client_access, Protocol::kTcp,
                           connection_limits),
         options(server_options) {}

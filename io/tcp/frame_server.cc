@@ -23,7 +23,8 @@ ConnectionLimits frame_limits(const FrameServerOptions& options) {
 }  // namespace
 
 FrameServer::FrameServer(boost::asio::io_context& loop, Backend& backend,
-                         FrameServerOptions options, ShardMetrics& metrics, ClientAccess& access)
+                         const FrameServerOptions& options, ShardMetrics& metrics,
+                         ClientAccess& access)
     : ProtocolServer(std::make_shared<SharedFrameState>(loop, backend, metrics, access,
                                                         frame_limits(options), options)) {}
 

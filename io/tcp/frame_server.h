@@ -29,7 +29,7 @@ struct FrameServerOptions {
 class FrameServer final : public ProtocolServer {
  public:
   // All references must outlive the server.
-  FrameServer(boost::asio::io_context& loop, Backend& backend, FrameServerOptions options,
+  FrameServer(boost::asio::io_context& loop, Backend& backend, const FrameServerOptions& options,
               ShardMetrics& metrics, ClientAccess& access);
 
  private:

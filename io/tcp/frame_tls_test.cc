@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 const std::string kStartOfHello("\x16\x03\x01\x02\x00\x01", 6);
 
 struct TlsFixture : FrameFixture {
-  explicit TlsFixture(TlsAcceptorOptions tls = {}, FrameServerOptions options = {})
+  explicit TlsFixture(TlsAcceptorOptions tls = {}, const FrameServerOptions& options = {})
       : FrameFixture(options, tls) {
     const CertificateAndKey pair =
         issue_certificate(new_certificate_authority(), {"node1"}, 1).value();

@@ -21,7 +21,7 @@ namespace vordb::io::testing {
 
 class FrameFixture {
  public:
-  explicit FrameFixture(FrameServerOptions options = {}, TlsAcceptorOptions tls = {})
+  explicit FrameFixture(const FrameServerOptions& options = {}, TlsAcceptorOptions tls = {})
       : access(thread.loop, tls, audit) {
     server = std::make_unique<FrameServer>(thread.loop, backend, options, metrics, access);
     backend.deliver = [this](ClientId client, ClientReply reply) {
