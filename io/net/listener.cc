@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <numeric>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -26,7 +27,7 @@ constexpr int kBacklog = 4096;
 
 // The maximum number of connections being handed off to other shards. Further connections stay in
 // the kernel's backlog, where they use no descriptor.
-constexpr int kMaxPendingHandoffs = 8;
+constexpr size_t kMaxPendingHandoffs = 8;
 
 // Detects a client that has vanished without closing its connection after about 10 minutes. The
 // values are the defaults of Redis.
@@ -62,6 +63,10 @@ struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
     });
   }
 
+  bool is_handoff_limit_reached() const {
+    return std::accumulate(handoffs.begin(), handoffs.end(), size_t{0}) >= kMaxPendingHandoffs;
+  }
+
   size_t choose_target() {
     size_t best = next;
     size_t fewest = SIZE_MAX;
@@ -87,7 +92,6 @@ struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
       return;
     }
     ++handoffs[index];
-    ++pending_handoffs;
     boost::asio::post(*targets[index].loop, [self = shared_from_this(), index,
                                              moved = std::move(moved)]() mutable {
       self->targets[index].adopt(std::move(moved));
@@ -112,12 +116,12 @@ struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
     } else {
       hand_off(index, std::move(socket));
     }
-    if (pending_handoffs < kMaxPendingHandoffs) accept();
+    if (!is_handoff_limit_reached()) accept();
   }
 
   void on_handoff_done(size_t index) {
+    const bool was_full = is_handoff_limit_reached();
     --handoffs[index];
-    const bool was_full = pending_handoffs-- >= kMaxPendingHandoffs;
     if (was_full && acceptor.is_open()) accept();
   }
 
@@ -126,7 +130,6 @@ struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
   std::vector<size_t> handoffs;  // the connections on their way to each target
   tcp protocol = tcp::v4();
   size_t next = 0;
-  int pending_handoffs = 0;
   tcp::acceptor acceptor;
   boost::asio::steady_timer pause;
 };
