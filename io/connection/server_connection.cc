@@ -26,6 +26,11 @@ bool has_socket_error(Socket& socket) {
 
 }  // namespace
 
+ClientError shutting_down_error() {
+  return {ErrorCode::kNotReady, Outcome::kRejected, "this node is shutting down",
+          "retry on another node"};
+}
+
 ServerConnection::ServerConnection(Socket socket, std::shared_ptr<SharedServerState> shared,
                                    ConnectionSlotId slot_id)
     : socket_(std::move(socket)),

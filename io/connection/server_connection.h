@@ -27,6 +27,9 @@ namespace vordb::io {
 class ServerConnection;
 using ConnectionSlotId = ConnectionTable<ServerConnection>::SlotId;
 
+// The error for a client that connects during the shutdown.
+ClientError shutting_down_error();
+
 struct ConnectionLimits {
   uint32_t max_connections = 0;
   // If set, the server keeps some connections beyond max_connections for health checks. Only

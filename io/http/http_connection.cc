@@ -256,8 +256,7 @@ void HttpConnection::handle_request() {
     routed.response = to_http(login_.reject_unauthenticated(to_string(pending.echo.operation)));
   if (serves_only_probes() && routed.admin != AdminCall::kReadiness &&
       routed.admin != AdminCall::kHealthProbe) {
-    routed.response = to_http(ClientError{ErrorCode::kNotReady, Outcome::kRejected,
-                                          "this node is shutting down", "retry on another node"});
+    routed.response = to_http(shutting_down_error());
   }
   if (is_over_limit_ && routed.data) {
     shared_->metrics.on_connection_rejected(Protocol::kHttp);

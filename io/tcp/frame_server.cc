@@ -41,8 +41,7 @@ std::string FrameServer::encode_rejection(Rejection reason) {
                         "close unused connections, or raise tcp_max_connections and the open file "
                         "limit"}
       : reason == Rejection::kStopping
-          ? ClientError{ErrorCode::kNotReady, Outcome::kRejected, "this node is shutting down",
-                        "retry on another node"}
+          ? shutting_down_error()
           : ClientError{ErrorCode::kBadRequest, Outcome::kRejected, "this port requires TLS",
                         "connect with TLS; for vordb-cli, use --ca-file or --tls"};
   std::string frame;
