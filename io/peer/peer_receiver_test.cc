@@ -17,6 +17,11 @@ std::string batch(NodeNumber to, const pb::PeerMessage& message) {
   return single_batch(to, message);
 }
 
+void complete_handshake(RawClient& client) {
+  client.send(hello_batch());
+  read_single<pb::PeerWelcome>(client);
+}
+
 pb::PeerMessage for_coordinator(uint32_t shard) {
   pb::PeerMessage message;
   message.set_shard(shard);
@@ -51,8 +56,7 @@ TEST_CASE("peer receiver: a handshake and messages are accepted byte by byte") {
 TEST_CASE("peer receiver: each message is routed to its destination shard or dropped") {
   TestReceiver side;
   RawClient client(side.port);
-  client.send(hello_batch());
-  read_single<pb::PeerWelcome>(client);
+  complete_handshake(client);
   pb::PeerMessage unknown_type;
   unknown_type.set_partition(1);
   client.send(batch(2, heartbeat(1)) + batch(2, delta_message(5)) + batch(2, for_coordinator(1)) +
@@ -78,8 +82,7 @@ TEST_CASE("peer receiver: each message is routed to its destination shard or dro
 TEST_CASE("peer receiver: every shard receives a digest") {
   TestReceiver side;
   RawClient client(side.port);
-  client.send(hello_batch());
-  read_single<pb::PeerWelcome>(client);
+  complete_handshake(client);
   pb::PeerMessage digest;
   digest.mutable_digest()->add_contents(7);
   client.send(batch(2, digest) + batch(2, heartbeat(1)));
@@ -97,8 +100,7 @@ TEST_CASE("peer receiver: every shard receives a digest") {
 TEST_CASE("peer receiver: invalid input closes only its own connection") {
   TestReceiver side;
   RawClient good(side.port);
-  good.send(hello_batch());
-  read_single<pb::PeerWelcome>(good);
+  complete_handshake(good);
   std::string corrupt = batch(2, delta_message(1, 50));
   corrupt[kPeerHeaderBytes + 10] ^= 1;
   pb::PeerHello hello;
@@ -123,8 +125,7 @@ TEST_CASE("peer receiver: an oversized batch is rejected from its header alone")
   options.max_message_bytes = 100000;
   TestReceiver side(options);
   RawClient client(side.port);
-  client.send(hello_batch());
-  read_single<pb::PeerWelcome>(client);
+  complete_handshake(client);
   std::string header = batch(2, delta_message(1));
   header.resize(kPeerHeaderBytes);
   header[4] = 0x10;  // 256 MiB
