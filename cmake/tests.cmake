@@ -64,8 +64,9 @@ function(vordb_system_test name)
   find_program(VORDB_PYTHON python3 HINTS /usr/bin)
   add_test(NAME "server: ${name}"
     COMMAND "${VORDB_PYTHON}" -B "${CMAKE_SOURCE_DIR}/server/system_tests/${name}.py")
-  set_tests_properties("server: ${name}" PROPERTIES LABELS server
-    ENVIRONMENT "BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};TSAN_OPTIONS=${VORDB_TSAN_OPTIONS}")
+  set(environment "BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}" "SANITIZE=${VORDB_SANITIZE}"
+    "TSAN_OPTIONS=${VORDB_TSAN_OPTIONS}")
+  set_tests_properties("server: ${name}" PROPERTIES LABELS server ENVIRONMENT "${environment}")
 endfunction()
 
 function(vordb_fuzzer)

@@ -2,7 +2,7 @@
 
 These tests are written in Python because they drive third-party programs and libraries: a browser,
 Prometheus, dpkg and schema validators. BIN_DIR names the directory of the VorDB programs, and
-OUT_DIR one for screenshots and logs.
+OUT_DIR one for screenshots and logs. SANITIZE lists the sanitizers of those programs.
 """
 
 import base64
@@ -23,6 +23,8 @@ from pathlib import Path
 SOURCE_DIR = Path(__file__).resolve().parents[2]
 BIN_DIR = Path(os.environ.get("BIN_DIR", SOURCE_DIR / "build/release/bin"))
 OUT_DIR = Path(os.environ.get("OUT_DIR", SOURCE_DIR / "build/nightly"))
+# ThreadSanitizer slows a node so much that the largest requests reach its fixed time limits.
+IS_SLOW_BUILD = "thread" in os.environ.get("SANITIZE", "")
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("VORDB_")}
 
 # Below the ephemeral range, so that no outgoing connection takes a port while its node is down.

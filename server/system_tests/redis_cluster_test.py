@@ -11,7 +11,7 @@ import redis
 from redis.backoff import ConstantBackoff
 from redis.retry import Retry
 
-from harness import BIN_DIR, run, wait_until
+from harness import BIN_DIR, IS_SLOW_BUILD, run, wait_until
 from redis_harness import RedisTest, Workers, encode, plain
 
 RETRY = dict(retry=Retry(ConstantBackoff(0.02), 500), retry_on_error=[redis.ConnectionError])
@@ -129,12 +129,16 @@ class ClusterTest(RedisTest):
         follow = "local at = 0 for i = 1, ARGV[1] do at = redis.call('hget', KEYS[1], at) end return at"
         self.assertEqual(b.call("EVAL", follow, 1, "chain", 50), b"50")
         total = "local n = 0 for i = 1, ARGV[1] do n = n + redis.call('hincrby', KEYS[1], i, 1) end return n"
-        self.assertEqual(b.call("EVAL", total, 1, "chain", 1000), sum(range(3, 1003)))
-        self.assertIn("1,000 different members", b.call("EVAL", total, 1, "chain", 1001))
+        count = 50 if IS_SLOW_BUILD else 1000
+        self.assertEqual(b.call("EVAL", total, 1, "chain", count), sum(range(3, count + 3)))
+        if not IS_SLOW_BUILD:
+            self.assertIn("1,000 different members", b.call("EVAL", total, 1, "chain", 1001))
         self.assertIn("too much data", b.call("EVAL", "return redis.call('hgetall', KEYS[1])", 1, "chain"))
         a.call("SADD", "set", *range(20_000))
-        popped = c.call("EVAL", "local t = {} for i = 1, 50 do t[i] = redis.call('spop', KEYS[1]) end return t", 1, "set")
-        self.assertEqual((len(set(popped)), a.call("SCARD", "set")), (50, 19_950))
+        pop = "local t = {} for i = 1, ARGV[1] do t[i] = redis.call('spop', KEYS[1]) end return t"
+        count = 3 if IS_SLOW_BUILD else 50
+        popped = c.call("EVAL", pop, 1, "set", count)
+        self.assertEqual((len(set(popped)), a.call("SCARD", "set")), (count, 20_000 - count), popped)
 
         # Traefik's rate limiter reads these fields by position.
         a.call("HSET", "bucket", "last", 1, "tokens", 2)

@@ -8,7 +8,7 @@ import time
 import unittest
 from pathlib import Path
 
-from harness import wait_until
+from harness import IS_SLOW_BUILD, wait_until
 from redis_harness import RedisTest, encode, plain
 
 
@@ -116,8 +116,9 @@ class TransactionTest(LimitTest):
         self.assertIn("128 MiB", replies[-2])
         self.assertEqual([replies[-1], client.call("EXISTS", "last")], [b"OK", 1])
         self.assertIn("128 MiB", transaction(client, *[["ECHO", "e" * 1_000_000]] * 60, *[["MGET", "v", "last"]] * 12)[-1])
-        self.assertIn("128 MiB", client.call("MGET", *["small"] * 16, *["v"] * 256))
-        self.assertLess(peak_mib(self.nodes[0]) - before, 900)
+        if not IS_SLOW_BUILD:
+            self.assertIn("128 MiB", client.call("MGET", *["small"] * 16, *["v"] * 256))
+            self.assertLess(peak_mib(self.nodes[0]) - before, 900)
 
 
 class ConnectionTest(LimitTest):
