@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_split.h"
+#include "core/wire/sanitized_test.h"
 #include "io/access/secret_file.h"
 #include "io/node/system_clock.h"
 #include "server/process_tests/cluster_harness.h"
@@ -431,10 +432,11 @@ TEST_CASE("dump: counters stay unverified while a replica is down" * doctest::te
   CHECK((contents_of(f.node(3)) == records_of(lines)));
 }
 
-TEST_CASE("dump: a set of 1,000,000 elements is restored" * doctest::test_suite("long")) {
+TEST_CASE("dump: a large set is restored" * doctest::test_suite("long")) {
+  constexpr int kElements = kSanitized ? 20'000 : 1'000'000;
   Fixture f(1);
   std::string lines;
-  for (int first = 0; first < 1'000'000; first += 1000) {
+  for (int first = 0; first < kElements; first += 1000) {
     json elements = json::array();
     for (int i = first; i < first + 1000; ++i) elements.push_back(fmt::format("{:07}", i));
     lines += fmt::format("{{\"bucket\":\"a\",\"key\":\"k\",\"elements\":{}}}\n", elements.dump());
