@@ -118,6 +118,7 @@ class TransactionTest(LimitTest):
         self.assertIn("128 MiB", transaction(client, *[["ECHO", "e" * 1_000_000]] * 60, *[["MGET", "v", "last"]] * 12)[-1])
         if not IS_SLOW_BUILD:
             self.assertIn("128 MiB", client.call("MGET", *["small"] * 16, *["v"] * 256))
+            # ThreadSanitizer's shadow memory also counts towards the peak.
             self.assertLess(peak_mib(self.nodes[0]) - before, 900)
 
 
