@@ -24,9 +24,13 @@ void Handoff::try_activate(const PeerView& view) {
       return;
     latest = std::max(latest, peer->hlc);
   }
-  // No owner has data, as in a new cluster, so this empty vnode is already a full copy.
-  if (!vnode.clock.empty()) return;
-  activate(latest);
+  try_start_empty(latest);
+}
+
+// No owner has data, as in a new cluster, so this empty vnode is already a full copy.
+void Handoff::try_start_empty(Hlc min_hlc) {
+  if (!vnode.clock.empty() || vnode.is_superseded()) return;
+  activate(min_hlc);
   ReplicaStatus& status = mutable_status();
   status.is_complete = status.can_serve_reads = true;
 }
@@ -94,6 +98,9 @@ void Handoff::update_results_since() {
 
 void Handoff::advance() {
   if (vnode.is_corrupt()) return maybe_drop();
+  // The peers that this vnode has waited for are gone.
+  if (!vnode.status.is_activated && vnode.roles.peers.empty() && vnode.roles.is_serving())
+    try_start_empty(Hlc{});
   if (!vnode.status.is_activated || snapshots_.is_fetching() ||
       turn.env.buggify(VnodeFaultPoint::kDelayHandoff))
     return;

@@ -31,6 +31,7 @@ class Handoff : Component {
 
  private:
   void activate(Hlc min_hlc);
+  void try_start_empty(Hlc min_hlc);
   // Counts the owners, including this one, whose announced mutations are all durable here.
   size_t count_covered_owners() const;
   // Whether this vnode has durably merged all mutations in the announcement of an owner with a full

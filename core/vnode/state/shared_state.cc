@@ -24,8 +24,12 @@ SharedState::SharedState(PlacementId placement, const VnodeInit& init,
   const bool is_initial_owner =
       roles.is_owner && id.n > 0 && id.n <= kMaxReplication &&
       roles.partition_version <= configuration.replication_since[id.n - 1];
+  // A node becomes an owner by receiving the data, so the only owner lacks a vnode only if nothing
+  // was written. Its peers may have no vnode either, and would never announce one.
+  const bool is_only_owner =
+      roles.is_owner && roles.owners.size() == 1 && roles.all_owners.size() == 1;
   status.is_activated = status.is_complete = status.can_serve_reads =
-      is_sole_owner() || is_initial_owner;
+      is_sole_owner() || is_only_owner || is_initial_owner;
   if (is_initial_owner) status.results_since_epoch = roles.idempotency_owner_since;
   status.fence.raise(self);
 }
