@@ -15,6 +15,16 @@
 
 namespace vordb::vnode {
 
+namespace {
+
+// The upper bound of the timestamps in a message with data.
+Hlc timestamp_of(const pb::PeerMessage& message) {
+  return Hlc{std::max({message.delta().hlc(), message.gossip().hlc(), message.push().hlc(),
+                       message.snapshot_part().updates().hlc()})};
+}
+
+}  // namespace
+
 // ---- tasks
 
 void Dispatcher::finish_event() {
@@ -161,17 +171,6 @@ void Dispatcher::on_peer_message(const pb::PeerMessage& message) {
   }
 }
 
-// A vnode without a full copy has nothing to protect, and must adopt the time of its peers.
-bool Dispatcher::is_too_far_ahead(const pb::PeerMessage& message) const {
-  if (contains(vnode.roles.site_peers, message.from_node()) || !vnode.status.is_complete)
-    return false;
-  const Hlc sent{std::max({message.delta().hlc(), message.gossip().hlc(), message.push().hlc(),
-                           message.snapshot_part().updates().hlc()})};
-  const Hlc own =
-      std::max(vnode.time.at(turn.env.clock.now()), turn.hlc_upper_bound.durable_bound());
-  return sent.ms() > own.ms() + NodeOptions::hlc_tolerance_ms(turn.options.max_clock_drift_ms);
-}
-
 void Dispatcher::on_updates(const pb::PeerMessage& message, const crdt::ReplicaId& from) {
   // An empty vnode accepts no data before it has the fence (D8), and a former owner accepts only
   // the snapshot that it needs for its handoff. Gossip resends dropped data where needed. Unless
@@ -181,7 +180,7 @@ void Dispatcher::on_updates(const pb::PeerMessage& message, const crdt::ReplicaI
   if (!vnode.status.is_activated || !(vnode.roles.is_serving() || is_awaited_part) ||
       turn.env.disk.free_space() == FreeSpace::kCritical)
     return;
-  if (vnode.roles.has_remote_peers() && is_too_far_ahead(message)) {
+  if (vnode.roles.has_remote_peers() && is_too_far_ahead(from.node, timestamp_of(message))) {
     ++turn.metrics.replication.ignored_future_messages;
   } else if (message.has_delta()) {
     merger().receive(message.delta(), from, message.partition_version());

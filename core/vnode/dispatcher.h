@@ -90,8 +90,6 @@ class Dispatcher : Component {
     return !peers.empty() &&
            (features_.replication.is_catching_up_from(peers) || !vnode.peers.has_any(peers));
   }
-  // Whether data from another site has timestamps that are too far ahead to be merged (S12).
-  bool is_too_far_ahead(const pb::PeerMessage& message) const;
 
   void run_queued_tasks();
   // Runs a key task, and then those that have waited for its key, until one has to wait.

@@ -15,14 +15,17 @@ void Handoff::try_activate(const PeerView& view) {
   if (vnode.is_superseded()) return;
   const crdt::ReplicaId* self_row = view.fence.latest(vnode.self.node);
   if (!self_row || *self_row != vnode.self) return;
-  if (view.is_activated) return activate(view.hlc);
+  if (view.is_activated) {
+    if (!is_too_far_ahead(view.replica.node, view.hlc)) activate(view.hlc);
+    return;
+  }
   Hlc latest;
   for (const NodeNumber other : vnode.roles.peers) {
     const PeerView* peer = vnode.peers.find(other);
     if (!peer || peer->partition_version != vnode.roles.partition_version || peer->is_activated ||
         !peer->clock.empty())
       return;
-    latest = std::max(latest, peer->hlc);
+    if (!is_too_far_ahead(other, peer->hlc)) latest = std::max(latest, peer->hlc);
   }
   try_start_empty(latest);
 }

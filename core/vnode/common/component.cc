@@ -84,6 +84,28 @@ TransferWindow* Component::distant_window(NodeNumber source) const {
   return is_near ? nullptr : &turn.background_limits.distant_transfers[source];
 }
 
+// A site without data has no keys to protect. It adopts the time if no source has an earlier one.
+bool Component::is_too_far_ahead(NodeNumber from, Hlc sent) const {
+  if (contains(vnode.roles.site_peers, from)) return false;
+  const Hlc own =
+      std::max(vnode.time.at(turn.env.clock.now()), turn.hlc_upper_bound.durable_bound());
+  const uint64_t limit_ms =
+      own.ms() + NodeOptions::hlc_tolerance_ms(turn.options.max_clock_drift_ms);
+  if (sent.ms() <= limit_ms) return false;
+  const Configuration& configuration = turn.configuration;
+  const std::vector<NodeNumber>& owners =
+      configuration.partition(vnode.id, vnode.roles.site).owners;
+  const bool has_site_data =
+      !owners.empty() &&
+      (configuration.site_members(vnode.roles.site).size() > owners.size() ||
+       std::ranges::any_of(owners, [&](NodeNumber node) { return configuration.is_member(node); }));
+  return vnode.status.is_complete || has_site_data ||
+         std::ranges::any_of(vnode.roles.peers, [&](NodeNumber peer) {
+           const PeerView* view = vnode.peers.find(peer);
+           return !view || (view->is_complete && view->hlc.ms() <= limit_ms);
+         });
+}
+
 void Component::record_transfer_latency(NodeNumber source, uint64_t requested_us) const {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   if (TransferWindow* window = distant_window(source))

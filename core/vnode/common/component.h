@@ -88,6 +88,9 @@ struct Component {
   // Returns the limit on transfers from `source` if it is in another site or has a long round trip.
   // Otherwise returns null.
   TransferWindow* distant_window(NodeNumber source) const;
+  // Whether the timestamp `sent` of the peer `from` must be ignored, with the data that carries it,
+  // because it comes from another site and is too far ahead (S12).
+  bool is_too_far_ahead(NodeNumber from, Hlc sent) const;
   // Records that a request to `source` was answered, or has timed out, now.
   void record_transfer_latency(NodeNumber source, uint64_t requested_us) const;
   // Returns a random nonzero ID for a snapshot transfer or scrub. It must be unique across
