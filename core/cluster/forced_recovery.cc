@@ -39,7 +39,7 @@ bool has_same_origin(const Configuration& latest, const Configuration& other) {
          std::any_of(other.former_clusters.begin(), other.former_clusters.end(), is_known);
 }
 
-// Returns nullopt unless all shards use the node's configuration, which may discard replicas.
+// Returns nullopt unless all shards use the node's configuration.
 std::optional<pb::ForceReport> make_force_report(uint64_t id, std::span<const ShardReport> shards,
                                                  const Context& ctx) {
   pb::ForceReport report;
@@ -174,14 +174,8 @@ std::optional<ClientError> ForcedRecovery::check_reports(const Configuration& la
 
 std::vector<PlacementId> ForcedRecovery::lost_placements(const Configuration& latest) const {
   std::set<PlacementId> complete;
-  for (const auto& [node, survivor] : command_->survivors) {
-    for (const PlacementId placement : survivor.complete) {
-      // An interrupted recovery may have declared the placement lost without this survivor.
-      const auto lost = latest.lost_placements.find(placement);
-      if (lost == latest.lost_placements.end() || lost->second <= survivor.configuration->epoch)
-        complete.insert(placement);
-    }
-  }
+  for (const auto& [node, survivor] : command_->survivors)
+    complete.insert(survivor.complete.begin(), survivor.complete.end());
   std::vector<PlacementId> lost;
   for (uint8_t n = 1; n <= kMaxReplication; ++n) {
     for (uint32_t p = 0; p < latest.ring_size && latest.replication_since[n - 1] != 0; ++p) {
@@ -204,8 +198,8 @@ void ForcedRecovery::decide(Context& ctx) {
     nodes.push_back(node);
   }
   if (auto error = check_reports(*latest, ctx)) return finish(std::move(error), ctx);
-  const std::vector<PlacementId> lost = lost_placements(*latest);
   if (!command_->accept_loss) {
+    const std::vector<PlacementId> lost = lost_placements(*latest);
     std::vector<std::string> removed;
     for (const Member& m : latest->members) {
       if (latest->is_member(m.node) && !contains(nodes, m.node)) removed.push_back(m.node_id);
@@ -214,17 +208,17 @@ void ForcedRecovery::decide(Context& ctx) {
     for (const PlacementId placement : lost) partitions.insert(placement.partition);
     std::string loss = absl::StrCat("data that only other members hold would be lost (",
                                     removed.empty() ? "none" : absl::StrJoin(removed, ", "), "); ");
-    absl::StrAppend(&loss, lost.empty()
-                               ? "the survivors have a complete replica of every partition"
-                               : absl::StrCat("in ", partitions.size(), " of ", latest->ring_size,
-                                              " partitions, the survivors lack a complete replica "
-                                              "of some buckets, which would become empty there"));
+    absl::StrAppend(
+        &loss, lost.empty() ? "the survivors have a complete replica of every partition"
+                            : absl::StrCat("in ", partitions.size(), " of ", latest->ring_size,
+                                           " partitions, the survivors lack a complete replica "
+                                           "of some buckets, and keep only what they have copied"));
     return finish(force_conflict(std::move(loss), kForceConfirmationHint), ctx);
   }
   std::string cluster_id;
   append_big_endian(cluster_id, ctx.env.random.next());
   append_big_endian(cluster_id, ctx.env.random.next());
-  Configuration forced = force_members(*latest, nodes, lost, std::move(cluster_id));
+  Configuration forced = force_members(*latest, nodes, std::move(cluster_id));
   std::vector<uint64_t>& former = forced.former_clusters;
   for (const auto& [node, survivor] : command_->survivors) {
     const uint64_t hash = survivor.configuration->cluster_hash();

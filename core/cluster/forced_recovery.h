@@ -2,7 +2,7 @@
 // receives the command agrees on a new configuration with every survivor, in two rounds:
 //
 // 1. Each survivor reports its configuration and its complete replicas. The node derives the forced
-//    configuration from the latest one (F1), and determines the placements that are lost (F3).
+//    configuration from the latest one (F1), and reports the incomplete placements (F3).
 // 2. Each survivor installs it, unless its own has changed since its report (F2).
 //
 // If the command is interrupted, the survivors differ in their cluster ID, and a repetition forces

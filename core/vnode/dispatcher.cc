@@ -239,7 +239,7 @@ void Dispatcher::on_configuration_change() {
   ack_sender().send_delayed_acks();
   GroupCommitter(*this).end_sole_ownership();
   GroupCommitter(*this).erase_dropped_buckets();
-  if (vnode.lifecycle.is_discarded()) handoff().advance();
+  if (vnode.roles.peers.empty()) handoff().advance();
 }
 
 void Dispatcher::tick() {

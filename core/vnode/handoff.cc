@@ -2,9 +2,11 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
 #include "core/cluster/consensus/config_operations.h"
 #include "core/env/vnode_fault_points.h"
+#include "core/vnode/replication/stability_tracker.h"
 
 namespace vordb::vnode {
 
@@ -67,12 +69,12 @@ bool Handoff::covers_complete_owner() const {
   });
 }
 
-bool Handoff::awaits_other_site() const {
+bool Handoff::awaits_source() const {
   const Roles& roles = vnode.roles;
-  if (!roles.has_remote_peers() ||
-      cluster::handoff_quorum(turn.configuration, vnode.id, roles.site) ==
-          cluster::uncapped_handoff_quorum(turn.configuration, vnode.id, roles.site))
+  if (cluster::handoff_quorum(turn.configuration, vnode.id, roles.site) ==
+      cluster::uncapped_handoff_quorum(turn.configuration, vnode.id, roles.site))
     return false;
+  if (!vnode.status.is_complete) return true;
   bool has_source = false;
   for (const NodeNumber owner : roles.all_owners) {
     if (contains(roles.owners, owner)) continue;
@@ -108,15 +110,14 @@ void Handoff::advance() {
       turn.env.buggify(VnodeFaultPoint::kDelayHandoff))
     return;
   update_results_since();
-  if (!vnode.status.is_complete && covers_complete_owner()) {
-    mutable_status().is_complete = true;
-  }
+  if (!vnode.status.is_complete && covers_complete_owner()) mutable_status().mark_complete();
+  if (!vnode.status.is_complete) salvage();
   if (vnode.needs_snapshot_to_drain()) return fetch_snapshot();
   // C19: a pending (future) owner is caught up once it has the data of a quorum of the current
   // owners. `move_epoch` identifies the move, and is 0 if there is none.
   const bool caught_up = vnode.roles.move_epoch == 0 || !vnode.roles.is_pending_owner ||
                          vnode.lifecycle.is_caught_up(vnode.roles.move_epoch);
-  if ((vnode.status.can_serve_reads && caught_up) || awaits_other_site()) return maybe_drop();
+  if ((vnode.status.can_serve_reads && caught_up) || awaits_source()) return maybe_drop();
   const size_t needed = cluster::handoff_quorum(turn.configuration, vnode.id, vnode.roles.site);
   const size_t num_covered = count_covered_owners();
   if (vnode.roles.is_pending_owner && vnode.roles.move_epoch != 0 && num_covered >= needed)
@@ -128,6 +129,35 @@ void Handoff::advance() {
     mutable_status().can_serve_reads = true;
   }
   maybe_drop();
+}
+
+// D23. The receiver with the lowest number merges the partial copies of all peers.
+void Handoff::salvage() {
+  const Roles& roles = vnode.roles;
+  const PeerContext context = vnode.peer_context(turn.configuration);
+  const auto precedes = [&](NodeNumber node) { return node < vnode.self.node; };
+  if (!roles.is_serving() || std::ranges::any_of(roles.receivers, precedes)) return;
+  const auto views = vnode.peers.agreeing_views(context);
+  if (!views || std::ranges::any_of(*views, &PeerView::is_complete)) return;
+  const bool has_gaps = !vnode.peers.covered_views(context);
+  for (const PeerView* view : *views) {
+    const NodeNumber peer = view->replica.node;
+    if (!snapshots_.has_partial_copy(peer, roles.partition_version) ||
+        (has_gaps && !vnode.clock.covers(view->clock)))
+      return receiver_.maybe_fetch(peer);
+  }
+  if (!StabilityTracker(*this).try_seal_lost_replicas()) return;
+  // No log has this dot, so every other owner fetches a snapshot, even if its clock is equal.
+  const crdt::Dot marker{vnode.self, vnode.clock.highest_of(vnode.self) + 1};
+  vnode.clock.add(marker);
+  open_group().dots.push_back(marker);
+  mutable_status().mark_complete();
+  ++turn.metrics.replication.salvaged_vnodes;
+  turn.env.telemetry.log(
+      LogLevel::kError,
+      absl::StrCat("partition ", vnode.id.partition, " (n=", vnode.id.n,
+                   ") has lost all its complete replicas, and continues with the data that the "
+                   "remaining members had copied; load a backup to restore the missing keys"));
 }
 
 void Handoff::fetch_snapshot() {
@@ -154,13 +184,12 @@ bool Handoff::is_handed_off() const {
 // C22: erases all data in one batch if nothing is pending and the handoff is complete. Corrupt data
 // cannot be handed off. It is treated as a lost disk (C23), and the move has completed without it.
 void Handoff::maybe_drop() {
-  if (!(vnode.roles.is_draining || vnode.lifecycle.is_discarded()) || vnode.is_erased()) return;
+  if (!vnode.roles.is_draining || vnode.is_erased()) return;
   if (!vnode.is_idle() || is_sending_ || snapshots_.is_sending()) return;
   if (snapshots_.is_fetching()) return;
   if (!vnode.is_corrupt() && !is_handed_off()) return;
   if (turn.env.buggify(VnodeFaultPoint::kDelayErase)) return;
-  VORDB_ASSERT(!vnode.roles.is_serving() || vnode.lifecycle.is_discarded(),
-               "only a former owner may erase its replica (C22)");
+  VORDB_ASSERT(!vnode.roles.is_serving(), "only a former owner may erase its replica (C22)");
   CommitGroup& group = open_group();
   group.erases_vnode = true;
   vnode.lifecycle.begin_drop();

@@ -37,9 +37,11 @@ class Handoff : Component {
   // Whether this vnode has durably merged all mutations in the announcement of an owner with a full
   // copy. The announcement counts only if that owner already knew this vnode's current replica ID.
   bool covers_complete_owner() const;
-  // Whether the site has too few owners to hold its data, and this vnode has yet to obtain the data
-  // from another site (S5).
-  bool awaits_other_site() const;
+  // Whether the site has too few owners to hold its data, and this vnode has yet to obtain a full
+  // copy, which another site must supply if there is one (S5).
+  bool awaits_source() const;
+  // Makes this incomplete vnode complete if no complete one remains anywhere.
+  void salvage();
   // One owner deduplicates retries, using the stored result of each mutation with an idempotency
   // key. After this owner takes over that role, records when it has the results of all others.
   void update_results_since();

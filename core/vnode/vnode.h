@@ -134,7 +134,7 @@ class Vnode {
   Hlc highest_hlc() const { return state_.time.last(); }
   // The timestamp up to which this vnode has merged all mutations of all owners (D10).
   Hlc stable_time() const { return state_.stable_time.local; }
-  bool is_corrupt() const { return state_.is_corrupt() && !state_.lifecycle.is_discarded(); }
+  bool is_corrupt() const { return state_.is_corrupt(); }
   // Whether the vnode has learned each node's latest replica ID. It needs them to reject messages
   // from earlier processes, so it accepts no data until then (D8).
   bool is_activated() const { return state_.status.is_activated; }

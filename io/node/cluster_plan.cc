@@ -56,8 +56,7 @@ absl::StatusOr<cluster::Plan> make_plan(const Configuration& configuration,
     const std::vector<NodeNumber> survivors = named_members(configuration, request);
     if (survivors.empty()) return absl::NotFoundError("no such member or site");
     return cluster::effects_of_change(
-        configuration,
-        cluster::force_members(configuration, survivors, {}, configuration.cluster_id));
+        configuration, cluster::force_members(configuration, survivors, configuration.cluster_id));
   }
   const PlannedChange change = request.change == Kind::kJoin      ? PlannedChange::kJoin
                                : request.change == Kind::kLeave   ? PlannedChange::kLeave

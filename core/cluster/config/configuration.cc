@@ -652,12 +652,6 @@ void to_pb(const Configuration& from, pb::Configuration* to) {
   to->mutable_sites()->Assign(from.sites.begin(), from.sites.end());
   for (const Partition& p : from.partitions) to_pb(p, to->add_partitions());
   to->mutable_former_clusters()->Assign(from.former_clusters.begin(), from.former_clusters.end());
-  for (const auto& [placement, epoch] : from.lost_placements) {
-    pb::LostPlacementRecord* out = to->add_lost_placements();
-    out->set_partition(placement.partition);
-    out->set_replication_n(placement.n);
-    out->set_epoch(epoch);
-  }
   to->mutable_replication_since()->Assign(from.replication_since.begin(),
                                           from.replication_since.end());
   for (const auto& [id, bucket] : from.buckets) to_pb(bucket, to->add_buckets());
@@ -722,8 +716,6 @@ void members_from_pb(const pb::Configuration& from, Configuration* to) {
 
 void partitions_from_pb(const pb::Configuration& from, Configuration* to) {
   to->sites.assign(from.sites().begin(), from.sites().end());
-  for (const pb::LostPlacementRecord& lost : from.lost_placements())
-    to->lost_placements[{uint8_t(lost.replication_n()), uint16_t(lost.partition())}] = lost.epoch();
   to->partitions.reserve(size_t(from.partitions_size()));
   for (const pb::PartitionRecord& p : from.partitions()) {
     Partition partition;

@@ -169,9 +169,6 @@ struct Configuration {
   std::vector<User> users;  // ascending by id
   // The cluster_hash() of each cluster that forced recoveries have replaced, oldest first (F4).
   std::vector<uint64_t> former_clusters;
-  // The placements of which a forced recovery found no complete replica, with its epoch. Replicas
-  // that were created earlier must be erased (F3).
-  std::map<PlacementId, uint64_t> lost_placements;
 
   const Bucket* bucket(BucketId id) const;  // also finds an unopened database
   const Bucket* bucket(std::string_view name) const;
@@ -224,7 +221,7 @@ struct Configuration {
   VORDB_FIELDS(Configuration, epoch, cluster_id, previous_checksum, ring_size, members, last_node,
                removed_epoch, lost_members, sites, partitions, replication_since, buckets,
                bucket_names, unopened_databases, recent_operations, enabled_features, users,
-               former_clusters, lost_placements)
+               former_clusters)
 };
 
 // The facts about a node's own site that every request needs.

@@ -236,6 +236,23 @@ bool loses_data(const Configuration& next, SiteId site) {
   return false;
 }
 
+// Counts the partitions in which a bucket has no current owner in any site.
+size_t count_ownerless_partitions(const Configuration& next) {
+  uint8_t lowest_n = kMaxReplication;
+  for (const auto& [id, bucket] : next.buckets)
+    lowest_n = std::min(lowest_n, bucket.config.replication_n);
+  size_t count = 0;
+  for (uint32_t p = 0; p < next.ring_size; ++p) {
+    bool has_owner = false;
+    for (SiteId site = 0; site < SiteId(next.sites.size()); ++site) {
+      for (const NodeNumber node : next.owners({lowest_n, uint16_t(p)}, site))
+        has_owner |= next.is_member(node);
+    }
+    count += !has_owner;
+  }
+  return count;
+}
+
 // `nodes` are members of one site.
 Result remove_members(std::span<const NodeNumber> nodes, bool accept_loss,
                       const Configuration& current) {
@@ -245,9 +262,14 @@ Result remove_members(std::span<const NodeNumber> nodes, bool accept_loss,
   if (!has_ring_members(next))
     return absl::FailedPreconditionError("the last member cannot be removed");
   if (!accept_loss && loses_data(next, site)) {
-    return absl::FailedPreconditionError(
-        "acknowledged writes may be lost because too few of their owners would remain; set "
-        "accept_loss (--accept-loss) to proceed");
+    const size_t lost = count_ownerless_partitions(next);
+    return absl::FailedPreconditionError(absl::StrCat(
+        "acknowledged writes may be lost because too few of their owners would remain",
+        lost == 0 ? ""
+                  : absl::StrCat(", and ", lost, " of ", next.ring_size,
+                                 " partitions would keep only the data of some buckets that other "
+                                 "members have copied so far"),
+        "; set accept_loss (--accept-loss) to proceed"));
   }
   rebalance(next, site);
   return next;
@@ -439,7 +461,7 @@ absl::StatusOr<Configuration> apply(const ConfigOperation& operation,
 }
 
 Configuration force_members(const Configuration& current, std::span<const NodeNumber> survivors,
-                            std::span<const PlacementId> lost, std::string cluster_id) {
+                            std::string cluster_id) {
   Configuration next = successor(current);
   next.epoch = current.epoch + kForcedEpochSkip;
   next.cluster_id = std::move(cluster_id);
@@ -466,7 +488,6 @@ Configuration force_members(const Configuration& current, std::span<const NodeNu
       for (const NodeNumber node : survivors) add_draining_owner(partition, node);
     }
   }
-  for (const PlacementId placement : lost) next.lost_placements[placement] = next.epoch;
   update_idempotency_owners(current, next);
   update_homes(current, next);
   return next;

@@ -131,10 +131,10 @@ void remove_member(Configuration& next, NodeNumber node);
 // to this one, and bucket IDs, which are epochs, must not be reused (C26).
 inline constexpr uint64_t kForcedEpochSkip = 1 << 20;
 // Returns a configuration with a new cluster ID in which only `survivors` are members. Data that
-// only the other members hold is lost (C10, F1), and so are all replicas of the `lost` placements
-// (F3). This is not part of apply(), because it bypasses consensus.
+// only the other members hold is lost (C10, F1). This is not part of apply(), because it bypasses
+// consensus.
 Configuration force_members(const Configuration& current, std::span<const NodeNumber> survivors,
-                            std::span<const PlacementId> lost, std::string cluster_id);
+                            std::string cluster_id);
 
 // Whether this is a cluster that a node with a lost disk may have created by accident: it has never
 // had a second member, and was not forced (C37).

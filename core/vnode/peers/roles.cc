@@ -41,9 +41,6 @@ Roles compute_roles(const Configuration& configuration, PlacementId placement, N
   for (const NodeNumber peer : roles.peers) {
     if (configuration.site_of(peer) == site) roles.site_peers.push_back(peer);
   }
-  if (const auto lost = configuration.lost_placements.find(placement);
-      lost != configuration.lost_placements.end())
-    roles.lost_epoch = lost->second;
   return roles;
 }
 

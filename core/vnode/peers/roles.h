@@ -30,10 +30,9 @@ struct Roles {
   // The receivers plus the former owners that are still handing off: all other nodes that may have
   // data that this vnode lacks. Garbage collection waits for them.
   std::vector<NodeNumber> peers;
-  std::vector<NodeNumber> site_peers;  // those of them that are in this site
-  uint64_t lost_epoch = 0;    // a replica that was created before this epoch must be erased (F3)
-  Home home;                  // the owner that orders Redis commands
-  bool has_database = false;  // the placement has a Redis database that is in use
+  std::vector<NodeNumber> site_peers;    // those of them that are in this site
+  Home home;                             // the owner that orders Redis commands
+  bool has_database = false;             // the placement has a Redis database that is in use
   bool is_idempotency_owner = false;     // this node deduplicates requests by idempotency key (D17)
   uint64_t idempotency_owner_since = 0;  // epoch at which that role last moved to another node
   bool is_owner = false;                 // this node is in `owners`
@@ -44,7 +43,7 @@ struct Roles {
   bool has_remote_peers() const { return peers.size() != site_peers.size(); }
   bool operator==(const Roles&) const = default;
   VORDB_FIELDS(Roles, epoch, partition_version, move_epoch, site, owners, next_owners, all_owners,
-               receivers, site_receivers, peers, site_peers, lost_epoch, home, has_database,
+               receivers, site_receivers, peers, site_peers, home, has_database,
                is_idempotency_owner, idempotency_owner_since, is_owner, is_pending_owner,
                is_draining)
 };

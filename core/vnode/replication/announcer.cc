@@ -12,8 +12,8 @@ void Announcer::announce(std::span<const NodeNumber> to, bool request_reply,
   // Nothing is sent before the first durable batch, once the data is erased, or from a stale copy
   // of a disk (superseded). Nor while results of idempotent requests are uncommitted, because the
   // owner that takes over their deduplication would miss them (D17).
-  if (!vnode.durable.has_batch || vnode.lifecycle.is_dropped() || vnode.lifecycle.is_discarded() ||
-      vnode.is_superseded() || vnode.has_pending_results())
+  if (!vnode.durable.has_batch || vnode.lifecycle.is_dropped() || vnode.is_superseded() ||
+      vnode.has_pending_results())
     return;
   const PeerView view = vnode.own_view(turn.configuration);
   VORDB_ASSERT(vnode.durable.clock.covers(view.clock),
@@ -60,8 +60,7 @@ void Announcer::acknowledge_gossip() {
 std::optional<VnodeHeartbeat> Announcer::make_heartbeat(const SharedState& vnode,
                                                         const ReplicationState& state,
                                                         const Turn& turn) {
-  if (vnode.is_erased() || vnode.lifecycle.is_discarded() || !vnode.durable.has_batch ||
-      vnode.has_pending_results())
+  if (vnode.is_erased() || !vnode.durable.has_batch || vnode.has_pending_results())
     return std::nullopt;
   VnodeHeartbeat heartbeat;
   heartbeat.content_hash = vnode.own_view(turn.configuration).content_hash;

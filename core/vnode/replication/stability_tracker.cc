@@ -33,7 +33,7 @@ void StabilityTracker::merge_fence(const Fence& fence) {
       "deactivating this vnode");
 }
 
-bool StabilityTracker::try_seal_retired_replicas() {
+bool StabilityTracker::try_seal() {
   const Configuration& configuration = turn.configuration;
   const Fence& fence = vnode.durable.status.fence;
   if (!vnode.durable.has_batch) return false;
@@ -41,7 +41,9 @@ bool StabilityTracker::try_seal_retired_replicas() {
   if (!views) return false;
   VersionVector highest;
   const auto raise = [&](const ReplicaId& id, uint64_t counter) {
-    if (is_retired(id, fence, configuration)) highest.raise(id, counter);
+    const bool is_lost = !vnode.status.is_complete && id.node != vnode.self.node &&
+                         !contains(vnode.roles.peers, id.node);
+    if (is_lost || is_retired(id, fence, configuration)) highest.raise(id, counter);
   };
   const auto raise_clock = [&](const VnodeClock& clock) {
     for (const VnodeClock::Replica& r : clock.replicas()) raise(r.id, clock.highest_of(r.id));
@@ -52,6 +54,7 @@ bool StabilityTracker::try_seal_retired_replicas() {
   // Everything that any owner has of a retired replica must be merged first. The rest is lost.
   raise_clock(vnode.durable.clock);
   raise_all(vnode.durable.unstripped_contexts);
+  raise_all(vnode.status.copied_dots);
   for (const PeerView* view : *views) {
     raise_clock(view->clock);
     raise_all(view->sealed_counters);
@@ -84,7 +87,8 @@ void StabilityTracker::update_stable_time() {
   const Hlc own = announced_time();
   if (vnode.is_sole_owner())
     return vnode.stable_time.advance(own, vnode.durable.clock, /*views=*/{});
-  if (!vnode.status.is_activated || !vnode.durable.has_batch ||
+  // The clocks of incomplete vnodes can agree while their entries differ.
+  if (!vnode.status.is_activated || !vnode.status.is_complete || !vnode.durable.has_batch ||
       turn.env.buggify(VnodeFaultPoint::kDelayStableTime))
     return;
   const auto views = vnode.peers.covered_views(vnode.peer_context(turn.configuration));

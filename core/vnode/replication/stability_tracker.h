@@ -26,13 +26,19 @@ class StabilityTracker : Component {
   // Once all owners agree, seals each retired replica up to the highest counter that appears in any
   // owner's vnode clock, seals or stored causal contexts. All owners therefore choose the same
   // counter. Returns whether the owners agreed.
-  bool try_seal_retired_replicas();
+  bool try_seal_retired_replicas() { return vnode.status.is_complete && try_seal(); }
+  // The same for an incomplete vnode that has merged the partial copies of all peers. It also seals
+  // the IDs of former owners, whose mutations no replica can supply any more (D23).
+  bool try_seal_lost_replicas() { return try_seal(); }
   // Adds all mutation IDs up to `sealed_counters` to the vnode clock. Missing mutations count as
   // no-ops.
   void apply_seals(const crdt::VersionVector& sealed_counters);
   // Advances the local stable time and the global one, the minimum over all owners. For a sole
   // owner, all durable data is stable.
   void update_stable_time();
+
+ private:
+  bool try_seal();
 };
 
 }  // namespace vordb::vnode

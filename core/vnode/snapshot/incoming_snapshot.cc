@@ -8,9 +8,10 @@
 
 namespace vordb::vnode {
 
-void IncomingSnapshot::begin(NodeNumber from, uint64_t receiver_session) {
+void IncomingSnapshot::begin(NodeNumber from, uint64_t receiver_session, bool is_partial) {
   queued_source_ = 0;
   session_.emplace(from, receiver_session);
+  session_->tail.is_partial = is_partial;
   merges_ = SnapshotMerges(receiver_session);
 }
 
@@ -18,6 +19,7 @@ void IncomingSnapshot::build_request(uint64_t now_us, pb::SnapshotPull* pull) {
   pull->set_session(session_->session);
   pull->set_receiver_session(session_->receiver_session);
   pull->set_part(session_->part);
+  pull->set_partial(session_->tail.is_partial);
   session_->requested_us = now_us;
   ++session_->attempts;
 }

@@ -34,6 +34,7 @@ namespace vordb::vnode {
 // The data that is applied in the final batch of a snapshot transfer.
 struct SnapshotTail {
   crdt::VnodeClock clock;
+  bool is_partial = false;   // the sender may be incomplete (D23)
   crdt::VersionVector base;  // the dots that every entry of the snapshot has implicitly seen
   // The snapshot's log records for dots that are not in the local clock yet. They are buffered
   // because they may only be stored together with the snapshot's clock.
@@ -44,7 +45,8 @@ struct SnapshotTail {
   // The data needed to change the Redis entries in `local_only_entries`, indexed by key_begin():
   // each key's metadata entries, and all entries of the affected set elements and hash fields.
   std::map<std::string, KeyState> redis_keys;
-  VORDB_FIELDS(SnapshotTail, clock, base, log, void_dots, local_only_entries, redis_keys)
+  VORDB_FIELDS(SnapshotTail, clock, is_partial, base, log, void_dots, local_only_entries,
+               redis_keys)
 };
 
 class IncomingSnapshot {
@@ -53,7 +55,7 @@ class IncomingSnapshot {
   // The owner from which to request a snapshot once the shard has a free slot; 0 if none.
   NodeNumber queued_source() const { return queued_source_; }
   void set_queued_source(NodeNumber from) { queued_source_ = from; }
-  void begin(NodeNumber from, uint64_t receiver_session);
+  void begin(NodeNumber from, uint64_t receiver_session, bool is_partial = false);
   NodeNumber source() const { return session_->from; }
 
   // ---- requests

@@ -40,7 +40,10 @@ void SnapshotReceiver::maybe_fetch(NodeNumber from) {
   snapshot.set_queued_source(0);
   if (snapshot.in_progress() || vnode.is_corrupt() || vnode.is_erased()) return;
   if (!(vnode.roles.is_serving() || vnode.needs_snapshot_to_drain()) || !peer) return;
-  if (vnode.clock.covers(peer->clock) && !turn.env.buggify(VnodeFaultPoint::kForceSnapshotFetch))
+  // The entries of an incomplete peer may have dots that its clock lacks.
+  const bool is_partial = !peer->is_complete && !vnode.status.is_complete;
+  if (!is_partial && vnode.clock.covers(peer->clock) &&
+      !turn.env.buggify(VnodeFaultPoint::kForceSnapshotFetch))
     return;
   // Transfers from distant nodes mostly wait, and have their own limit.
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
@@ -51,7 +54,7 @@ void SnapshotReceiver::maybe_fetch(NodeNumber from) {
       !try_acquire_slot(from))
     return snapshot.set_queued_source(from);
   ++turn.incoming_snapshots;
-  snapshot.begin(from, new_session_id());
+  snapshot.begin(from, new_session_id(), is_partial);
   request_part();
 }
 
@@ -87,6 +90,7 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
   if (const auto requested_us = snapshot.requested_us())
     record_transfer_latency(from.node, *requested_us);
   snapshot.begin_part(part, from);
+  if (part.part() == 0 && !vnode.status.is_complete) record_copied_dots(from.node);
   MergeTask common;
   common.from = from;
   common.base = snapshot.tail().base;
@@ -117,6 +121,16 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
   }
   // poll() sends the request if the rate limit demands a longer pause.
   if (cost_us < kPollIntervalUs) request_part();
+}
+
+// The bound is stored before the first entry, in case the transfer can never be completed (D23).
+void SnapshotReceiver::record_copied_dots(NodeNumber source) {
+  const SnapshotTail& tail = state_.incoming_.tail();
+  crdt::VersionVector& copied = mutable_status().copied_dots;
+  copied.join(tail.base);
+  for (const auto& replica : tail.clock.replicas())
+    copied.raise(replica.id, tail.clock.highest_of(replica.id));
+  if (const PeerView* view = vnode.peers.find(source)) copied.join(view->retired_contexts);
 }
 
 void SnapshotReceiver::add_merged_dots(const pb::KeyUpdate& update) {
@@ -229,12 +243,17 @@ void SnapshotReceiver::finish() {
   if (sender_retired || state_.merges().has_failed()) return abort_session();
   VORDB_ASSERT(state_.incoming_.has_all_parts() && vnode.tasks.are_key_tasks_idle(),
                "a snapshot's clock must be applied after all its entries (D16)");
+  const NodeNumber source = state_.incoming_.source();
   SnapshotTail tail = state_.incoming_.end();
   --turn.incoming_snapshots;
   ++turn.metrics.replication.received_snapshots;
   const crdt::VersionVector base_before = vnode.clock.base();
   CommitGroup& group = open_group();
-  mutable_status().is_complete = true;
+  if (tail.is_partial) {
+    state_.partial_copies_[source] = vnode.roles.partition_version;
+  } else {
+    mutable_status().mark_complete();
+  }
   add_logged_dots(tail);
   group.snapshot_clock.join(tail.clock);
   vnode.clock.join(tail.clock);

@@ -26,7 +26,7 @@ class SnapshotReceiver : Component {
       : Component(component), state_(state), merger_(merger), collector_(collector) {}
 
   // Requests a snapshot from `from`, or queues the request, if this vnode lacks any mutation that
-  // `from` has reported.
+  // `from` has reported, or if both are incomplete.
   void maybe_fetch(NodeNumber from);
   void receive(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
   // Called every shard tick. Sends scheduled requests and retries those that timed out.
@@ -43,6 +43,7 @@ class SnapshotReceiver : Component {
   // Acquires or renews the slot that a request to a distant `source` needs.
   bool try_acquire_slot(NodeNumber source);
   void request_part();
+  void record_copied_dots(NodeNumber source);
   void scan_local_entries(SnapshotScanTask task, ReadResult* read_result);
   // Buffers a scanned record of a Redis key, because changing one entry requires the key's header
   // (metadata entries) and the other entries of the same member (set element or hash field).

@@ -21,8 +21,10 @@ using crdt::Dot;
 void SnapshotSender::handle_request(const pb::SnapshotPull& pull, NodeNumber from) {
   using Action = SnapshotSessionTable::Action;
   const ReplicaStatus& status = vnode.durable.status;
-  // Only an active vnode with a full copy of the partition may serve as a source.
-  if (!vnode.durable.has_batch || !status.is_activated || !status.is_complete) return;
+  // Only an active vnode with a full copy of the partition may serve as a source, unless
+  // there is none (D23).
+  if (!vnode.durable.has_batch || !status.is_activated || !(status.is_complete || pull.partial()))
+    return;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   SnapshotSessionTable& sessions = state_.sessions_;
   if (sessions.is_outdated(from, pull) ||
@@ -126,8 +128,6 @@ absl::Status SnapshotSender::consume_clock(NodeNumber to, const ReadResult& resu
 }
 
 void SnapshotSender::send_part(const SnapshotSendTask& task, const ReadResult& rows) {
-  VORDB_ASSERT(vnode.durable.status.is_complete,
-               "only a replica with a full copy of the partition may send a snapshot");
   const SnapshotSession& session = state_.sessions_.get(task.to);
   pb::PeerMessage message;
   pb::SnapshotPart* part = message.mutable_snapshot_part();

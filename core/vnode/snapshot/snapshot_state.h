@@ -2,6 +2,7 @@
 // vnode, which another owner fetches in parts. A task is parked while it waits for a disk read.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -49,6 +50,11 @@ class SnapshotState {
   bool is_fetch_queued() const { return incoming_.queued_source() != 0; }
   // The number of keys whose log records are kept in memory until the fetch ends.
   size_t buffered_log_keys() const { return is_fetching() ? incoming_.tail().log.size() : 0; }
+  // Whether this vnode has merged a snapshot of the incomplete `peer` under the partition version.
+  bool has_partial_copy(NodeNumber peer, uint64_t partition_version) const {
+    const auto found = partial_copies_.find(peer);
+    return found != partial_copies_.end() && found->second == partition_version;
+  }
   // The part of the state that the Merger maintains.
   SnapshotMerges& merges() { return incoming_.merges(); }
 
@@ -62,10 +68,11 @@ class SnapshotState {
   friend class SnapshotSender;
 
   IncomingSnapshot incoming_;
+  std::map<NodeNumber, uint64_t> partial_copies_;  // the partition version, by sender
   ParkedTasks<SnapshotScanTask> scans_;
   SnapshotSessionTable sessions_;  // outgoing
   ParkedTasks<SnapshotSendTask> sends_;
-  VORDB_FIELDS(SnapshotState, incoming_, scans_, sessions_, sends_)
+  VORDB_FIELDS(SnapshotState, incoming_, partial_copies_, scans_, sessions_, sends_)
 };
 
 }  // namespace vordb::vnode

@@ -20,6 +20,7 @@ void encode_status(const ReplicaStatus& from, pb::VnodeState* to) {
   for (const BucketId bucket : from.buckets_with_summaries) to->add_buckets_with_summaries(bucket);
   to->set_fenced(from.is_activated);
   to->set_complete(from.is_complete);
+  to_pb(from.copied_dots, to->mutable_copied_dots());
   to->set_synced(from.can_serve_reads);
   to->set_results_since(from.results_since_epoch);
   to->set_created_epoch(from.created_epoch);
@@ -44,6 +45,7 @@ ReplicaStatus decode_status(const pb::VnodeState& from) {
                                        from.buckets_with_summaries().end());
   status.is_activated = from.fenced();
   status.is_complete = from.complete();
+  status.copied_dots = vector_from_pb(from.copied_dots());
   status.can_serve_reads = from.synced();
   status.results_since_epoch = from.results_since();
   status.created_epoch = from.created_epoch();
@@ -87,7 +89,7 @@ const std::shared_ptr<const ReadToken>& DurableState::token(PlacementId placemen
 
 crdt::VersionVector retired_contexts(const DurableState& durable,
                                      const Configuration& configuration) {
-  crdt::VersionVector contexts;
+  crdt::VersionVector contexts = durable.status.copied_dots;
   for (const auto& c : durable.unstripped_contexts.components()) {
     if (is_retired(c.replica, durable.status.fence, configuration)) {
       contexts.raise(c.replica, c.counter);

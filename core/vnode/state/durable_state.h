@@ -36,12 +36,19 @@ struct ReplicaStatus {
   // no data and serves no requests (D8).
   bool is_activated = false;
   // Whether the vnode has a full copy of the partition, and may therefore send anti-entropy data
-  // and snapshots (D16). It becomes complete in one of three ways:
+  // and snapshots (D16). It becomes complete in one of four ways:
   // - It existed before any data was written.
   // - It has merged a snapshot from a complete owner.
   // - It has durably merged all mutations that a complete owner reported after learning this
   //   vnode's current replica ID.
+  // - No complete vnode remains, and it has merged the partial copies of all peers (D23).
   bool is_complete = false;
+  // Until then, its entries may have dots that its clock lacks. This is an upper bound of them.
+  crdt::VersionVector copied_dots;
+  void mark_complete() {
+    is_complete = true;
+    copied_dots = {};
+  }
   // Whether the vnode has received enough data from the other owners to serve single-replica reads.
   bool can_serve_reads = false;
   std::vector<BucketId> buckets;  // buckets that may have local data, ascending
@@ -55,8 +62,8 @@ struct ReplicaStatus {
   uint64_t created_epoch = 0;  // of the configuration under which the vnode was created
   uint64_t verified_ms = 0;    // see ScrubReport
   bool operator==(const ReplicaStatus&) const = default;
-  VORDB_FIELDS(ReplicaStatus, fence, seals, is_activated, is_complete, can_serve_reads, buckets,
-               buckets_with_summaries, results_since_epoch, created_epoch, verified_ms)
+  VORDB_FIELDS(ReplicaStatus, fence, seals, is_activated, is_complete, copied_dots, can_serve_reads,
+               buckets, buckets_with_summaries, results_since_epoch, created_epoch, verified_ms)
 };
 void encode_status(const ReplicaStatus& from, pb::VnodeState* to);
 ReplicaStatus decode_status(const pb::VnodeState& from);
@@ -102,8 +109,9 @@ struct DurableState {
   VORDB_FIELDS(DurableState, has_batch, clock, status, unstripped_contexts, hlc, read_state_)
 };
 
-// For each retired replica, the highest counter in any entry's stored causal context. Owners
-// exchange this and sealed_counters() so that all of them seal up to the same counter.
+// For each retired replica, the highest counter in any entry's stored causal context, joined with
+// ReplicaStatus::copied_dots. Owners exchange this and sealed_counters() so that all of them seal
+// up to the same counter.
 crdt::VersionVector retired_contexts(const DurableState& durable,
                                      const Configuration& configuration);
 // For each sealed replica, the counter up to which all its mutation IDs count as merged.

@@ -26,12 +26,7 @@ class Lifecycle {
 
   // A corrupt vnode permanently stops serving.
   void mark_corrupt() { is_corrupt_ = true; }
-  // Whether the data is unusable: it is corrupt, or was discarded.
-  bool is_corrupt() const { return is_corrupt_ || is_discarded_; }
-  // A forced recovery has found that no replica can ever complete this one (F3). It stops serving,
-  // and is replaced by an empty vnode.
-  void discard() { is_discarded_ = true; }
-  bool is_discarded() const { return is_discarded_; }
+  bool is_corrupt() const { return is_corrupt_; }
 
   // Call begin_drop() when adding the erasure to a batch, and end_drop() once that is durable.
   void begin_drop() {
@@ -54,9 +49,8 @@ class Lifecycle {
 
   uint64_t caught_up_move_ = 0;
   bool is_corrupt_ = false;
-  bool is_discarded_ = false;
   DropState drop_state_ = DropState::kNone;
-  VORDB_FIELDS(Lifecycle, caught_up_move_, is_corrupt_, is_discarded_, drop_state_)
+  VORDB_FIELDS(Lifecycle, caught_up_move_, is_corrupt_, drop_state_)
 };
 
 }  // namespace vordb::vnode

@@ -16,6 +16,7 @@ struct ReplicationStats {
   uint64_t snapshot_bytes_sent = 0;
   uint64_t snapshot_entries_received = 0;
   uint64_t received_snapshots = 0;  // counts only completed transfers
+  uint64_t salvaged_vnodes = 0;     // completed from partial copies (D23)
   // Deltas: new mutations sent to the other owners. Each recipient counts separately.
   uint64_t delta_messages = 0;
   uint64_t delta_keys = 0;
@@ -26,8 +27,8 @@ struct ReplicationStats {
   // Messages from other sites whose timestamps were too far ahead (S12).
   uint64_t ignored_future_messages = 0;
   VORDB_FIELDS(ReplicationStats, snapshot_bytes_received, snapshot_bytes_sent,
-               snapshot_entries_received, received_snapshots, delta_messages, delta_keys,
-               delta_bytes, gossip_keys, gossip_bytes, ignored_future_messages)
+               snapshot_entries_received, received_snapshots, salvaged_vnodes, delta_messages,
+               delta_keys, delta_bytes, gossip_keys, gossip_bytes, ignored_future_messages)
 };
 
 // Results of the scrubs that this node has initiated.

@@ -95,7 +95,6 @@ void SharedState::update_roles(const Configuration& configuration) {
   roles = compute_roles(configuration, id, self.node);
   peers.retain_peers(roles.peers);
   lifecycle.set_current_move(roles.move_epoch);
-  if (status.created_epoch < roles.lost_epoch) lifecycle.discard();
   // No other owner can have results of idempotent requests that this one would have to wait for.
   if (is_sole_owner()) status.results_since_epoch = roles.idempotency_owner_since;
 }
