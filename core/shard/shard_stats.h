@@ -40,6 +40,9 @@ struct ShardStats {
   uint64_t commits = 0;
   DiskBacklog disk;  // for the whole node
   uint64_t corrupt_vnodes = 0;
+  uint64_t unready_vnodes = 0;      // current owners that reject reads because they lack data
+  uint64_t salvaged_vnodes = 0;     // completed from partial copies (D23)
+  uint64_t hlc_lead_ms = 0;         // how far the vnodes' timestamps are ahead of the wall clock
   bool is_rebuilding = false;       // the node is leaving because of corruption, to rejoin empty
   uint64_t waiting_operations = 0;  // requests that have not been replied to yet
   uint64_t queued_requests = 0;     // waiting for admission

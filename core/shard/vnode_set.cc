@@ -353,6 +353,7 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, con
   stats.gossip_keys = metrics.replication.gossip_keys;
   stats.gossip_bytes = metrics.replication.gossip_bytes;
   stats.ignored_future_messages = metrics.replication.ignored_future_messages;
+  stats.salvaged_vnodes = metrics.replication.salvaged_vnodes;
   stats.handoff_received_bytes = metrics.replication.snapshot_bytes_received;
   stats.handoff_sent_bytes = metrics.replication.snapshot_bytes_sent;
   stats.handoff_received_entries = metrics.replication.snapshot_entries_received;
@@ -365,6 +366,8 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, con
     stats.home_vnodes += is_home;
     stats.waiting_home_vnodes += is_home && vnode.features().home.is_waiting();
     stats.corrupt_vnodes += vnode.is_corrupt() && !vnode.is_dropped();
+    stats.unready_vnodes += roles.is_owner && !vnode.state().status.can_serve_reads;
+    stats.hlc_lead_ms = std::max(stats.hlc_lead_ms, vnode.state().time.at(now).ms() - now_ms);
     stats.moving_vnodes += roles.move_epoch != 0 && roles.is_serving();
     stats.receiving_vnodes += receiving;
     stats.caught_up_vnodes += receiving && vnode.is_caught_up();

@@ -8,6 +8,7 @@
 #include <span>
 #include <utility>
 
+#include "core/api/node_options.h"
 #include "core/cluster/consensus/paxos.h"
 
 namespace vordb::io {
@@ -78,6 +79,7 @@ class HealthEvaluator {
     check_quorum_changes();
     check_replication();
     check_clocks();
+    check_site_timestamps();
     check_versions();
     summarize();
     return std::move(health_);
@@ -256,6 +258,21 @@ class HealthEvaluator {
            "reachable. A single node needs a backup: `vordb-cli load FILE`.");
       block_restart();
       if (health_.members.size() == 1) mark_critical();
+    }
+    if (report.unready_vnodes() > 0) {
+      warn("replicas", name,
+           fmt::format("{} cannot serve {} until it has received the data.", name,
+                       count_of(report.unready_vnodes(), "partition replica")),
+           "Follow it with `vordb-cli cluster handoff --watch`. If nothing is being transferred, "
+           "resolve the other problems: start or remove the members that do not respond.");
+      block_restart();
+    }
+    if (report.salvaged_vnodes() > 0) {
+      warn("replicas", name,
+           fmt::format("{} has assembled {} from partial copies, because all complete replicas "
+                       "were removed. Keys may be missing.",
+                       name, count_of(report.salvaged_vnodes(), "partition")),
+           "Restore them with `vordb-cli load FILE`. A restart of that node ends this warning.");
     }
     if (report.scrub_differences() > 0) {
       warn(
@@ -500,6 +517,34 @@ class HealthEvaluator {
                        limit_ms / 1000),
            "Enable time synchronization on its host: `timedatectl set-ntp true`.");
       if (error_ms > limit_ms) mark_critical();
+    }
+  }
+
+  // Timestamps never go back, so they stay ahead after a wrong clock has been corrected (S12).
+  void check_site_timestamps() {
+    std::map<std::string, int64_t> leads_ms;  // over this node's clock, by site
+    for (const MemberHealth& member : health_.members) {
+      const MemberObservation& seen = member.observation;
+      if (!seen.report) continue;
+      const int64_t lead_ms =
+          int64_t(seen.report->hlc_lead_ms()) + seen.clock_offset_ms.value_or(0);
+      int64_t& highest_ms = leads_ms.try_emplace(member.member.site, lead_ms).first->second;
+      highest_ms = std::max(highest_ms, lead_ms);
+    }
+    const auto earliest = std::ranges::min_element(leads_ms, {}, [](auto& s) { return s.second; });
+    const auto tolerance_ms = int64_t(NodeOptions::hlc_tolerance_ms(input_.max_clock_drift_ms));
+    for (const auto& [site, lead_ms] : leads_ms) {
+      const int64_t ahead_ms = lead_ms - earliest->second;
+      if (ahead_ms <= tolerance_ms) continue;
+      // An HLC that is ahead runs at 7/8 of the rate of the wall clock.
+      warn("clocks", "",
+           fmt::format("The timestamps of site {} are {} s ahead of site {}, which ignores its "
+                       "writes. Its keys expire early.",
+                       site, ahead_ms / 1000, earliest->first),
+           fmt::format("Correct the clocks in site {}. Its writes then replicate in about {} s. "
+                       "To replace the site sooner, see docs/operations/sites.md.",
+                       site, (ahead_ms - tolerance_ms) * 8 / 1000));
+      mark_critical();
     }
   }
 

@@ -43,6 +43,19 @@ constexpr StatMetric kStatMetrics[] = {
      "Partition replicas (vnodes) on this node that are out of service because their data is "
      "corrupt.",
      MetricType::Gauge},
+    {&ShardStats::unready_vnodes, "vordb_unready_vnodes",
+     "Partition replicas (vnodes) that this node owns but cannot serve, because it has not "
+     "received "
+     "their data yet.",
+     MetricType::Gauge},
+    {&ShardStats::salvaged_vnodes, "vordb_salvaged_vnodes_total",
+     "Partitions that had lost all complete replicas, and that this node has assembled from "
+     "partial "
+     "copies.",
+     MetricType::Counter},
+    {&ShardStats::hlc_lead_ms, "vordb_timestamp_lead_seconds",
+     "How far this node's timestamps are ahead of its wall clock, in seconds.", MetricType::Gauge,
+     true, 1000},
     {&ShardStats::waiting_operations, "vordb_waiting_operations",
      "Client requests in progress on this node, including queued ones.", MetricType::Gauge},
     {&ShardStats::queued_requests, "vordb_queued_requests",

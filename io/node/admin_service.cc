@@ -293,6 +293,9 @@ pb::NodeReport AdminService::build_report(const std::vector<ShardSample>& sample
   report.set_replication_lag_ms(stats.stable_lag_ms);
   report.set_catching_up_vnodes(std::max(stats.catching_up_vnodes, stats.unsynchronized_vnodes));
   report.set_corrupt_vnodes(stats.corrupt_vnodes);
+  report.set_unready_vnodes(stats.unready_vnodes);
+  report.set_salvaged_vnodes(stats.salvaged_vnodes);
+  report.set_hlc_lead_ms(stats.hlc_lead_ms);
   report.set_scrub_differences(stats.scrub_unresolved_keys);
   const StoreStats store = store_->stats();
   report.set_disk_free_bytes(store.free_bytes);
