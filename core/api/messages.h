@@ -235,7 +235,8 @@ struct KeyAck {
   NodeNumber node = 0;       // 0: this node
   NodeNumber source = 0;     // the node that sent the data
   bool is_rejected = false;  // partition version mismatch, or `node` could not store the entries
-  VORDB_FIELDS(KeyAck, op, node, source, is_rejected)
+  bool is_conflict = false;  // rejected because the two replicas differ without a cause (D24)
+  VORDB_FIELDS(KeyAck, op, node, source, is_rejected, is_conflict)
 };
 
 // Vnode -> vnode: request a HomeStatus. The home sends it to pass its barrier (H2), and a stopping

@@ -186,8 +186,11 @@ void Reader::begin_quorum_read(OpId op) {
     return send_reads(op, quorum.sets.members);
   }
   OwnerMask to = preferred_quorum(quorum, turn);
-  if (pending.reserved_bytes > turn.options.max_bytes_in_flight / kLargeReadDivisor)
+  if (quorum.outvoted_owners != 0) {
+    to = quorum.sets.members;
+  } else if (pending.reserved_bytes > turn.options.max_bytes_in_flight / kLargeReadDivisor) {
     to = minimal_quorum(quorum, to, turn);
+  }
   if (quorum.home.is_required()) {
     to |= quorum.sets.bit(quorum.home.choose(quorum.sets, pending.placement, turn));
     schedule_home_retry(pending);
@@ -229,6 +232,9 @@ void Reader::handle_read_reply(KeyReadReply&& reply) {
   if (!pending || !pending->quorum) return;
   const Stage stage = pending->quorum->stage;
   pending->timer.record_event(node_or_self(reply.node, turn) == turn.node, turn);
+  if (const OwnerMask outvoted = pending->quorum->outvoted_owners;
+      outvoted != 0 && (pending->quorum->sets.bit(node_or_self(reply.node, turn)) & outvoted) != 0)
+    reply.error = replicas_differ();
   if (reply.state || reply.required_bytes != 0) {
     const uint64_t bytes = reply.state ? reply.state->bytes() : reply.required_bytes;
     shared.transfers.response_sizes().record(pending->quorum->read, bytes,
@@ -353,6 +359,7 @@ void Reader::merge_reads(OpId op) {
   const bool compare_clocks_if_absent =
       quorum.is_strict && pending.operation == Operation::kSetContains;
   MergedResponses merged = merge_responses(quorum.responses, requested, compare_clocks_if_absent);
+  if (Repairer(*this).try_check_removals(op, merged)) return;
   if (quorum.redis_read) add_redis_summary(quorum, merged);
   if (quorum.mutation) {
     Writer(*this).prepare_mutation(op, merged);
@@ -376,7 +383,8 @@ void Reader::complete_read(OpId op, const MergedResponses& merged) {
   quorum.reply = build_reply(pending, *merged.state, merged.more, merged.last_subkey);
   if (!quorum.redis_read) quorum.reply.context = encode_token(quorum.merged_token);
   if (quorum.wants_all_replicas) {
-    const OwnerMask missing = quorum.sets.owners & quorum.sets.members & ~quorum.responders;
+    const OwnerMask missing =
+        quorum.sets.owners & quorum.sets.members & ~quorum.responders & ~quorum.outvoted_owners;
     for (const NodeNumber node : quorum.sets.nodes) {
       if ((quorum.sets.bit(node) & missing) != 0)
         quorum.reply.missing_replicas.push_back(turn.configuration.member(node)->node_id);

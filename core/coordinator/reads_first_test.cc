@@ -174,6 +174,8 @@ TEST_CASE("coordinator: deleting a set writes back every entry that an owner rep
   const ClientId client = harness.submit(Operation::kDelete, "orswot 2,2");
   harness.respond_to_read(1, nullptr, {kDot1, kDot2});
   harness.respond_to_read(2, Harness::set_state({{"x", kDot1}}), {kDot1});
+  CHECK(harness.count<KeyMutation>() == 0);
+  harness.ack_push(1, {3});  // confirms the removal (D24)
   const KeyMutation m = harness.take<KeyMutation>(1);
   harness.deliver(harness.mutation_reply(m, 1, kNoOp));
   CHECK_FALSE(harness.has_reply(client));

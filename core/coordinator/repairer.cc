@@ -21,7 +21,19 @@ OwnerMask up_to_date_owners(const QuorumState& quorum) {
   return holders;
 }
 
+bool is_majority(OwnerMask mask, const OwnerSets& sets) {
+  const OwnerMask owners = sets.owners & sets.members;
+  return 2 * std::popcount(mask & owners) > std::popcount(owners);
+}
+
 }  // namespace
+
+ClientError replicas_differ() {
+  ClientError error = rejected(ErrorCode::kCorrupt, "the replicas of the key differ",
+                               "retry; if the error persists, run `vordb-cli scrub status`");
+  error.problem = ReplicaProblem::kFailed;
+  return error;
+}
 
 OwnerMask pick_owner(OwnerMask mask, const OwnerSets& sets, const Turn& turn) {
   const OwnerMask self = sets.bit(turn.node) & mask;
@@ -59,6 +71,51 @@ void Repairer::read_repair(const RequestState& pending, const MergedResponses& m
   }
 }
 
+// Without overlapping quorums, a request may see any replica's state, and must not wait for others.
+bool Repairer::try_check_removals(OpId op, MergedResponses& merged) {
+  QuorumState& quorum = quorum_of(op);
+  if (!quorum.is_strict && !quorum.wants_all_replicas &&
+      !(quorum.mutation && !quorum.mutation->has_read_first))
+    return false;
+  OwnerMask contestants = 0, holders = quorum.responders;
+  for (MergedResponses::EntryHolders& entry : merged.entries) {
+    if (entry.contestants == 0) continue;
+    if (quorum.removal_check) {
+      entry.holders |= quorum.removal_check->holders & quorum.responders;
+      continue;
+    }
+    contestants |= entry.contestants;
+    holders &= entry.holders;
+    quorum.subkeys.push_back(entry.subkey);
+  }
+  if (contestants == 0) return false;
+  quorum.removal_check =
+      Box<RemovalCheck>({contestants, std::vector<OwnerMask>(quorum.sets.nodes.size())});
+  quorum.stage = Stage::kWritingBack;
+  quorum.entry_holders = holders;
+  quorum.senders = holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.responders;
+  push_entries(op);
+  check_push_acks(op);
+  return true;
+}
+
+// The side with a majority is right, and the request is repeated without the other side. Without a
+// majority, it fails at its deadline. Either way, the rejector has started a scrub.
+void Repairer::handle_conflict(OpId op, OwnerMask rejector, OwnerMask sender) {
+  QuorumState& quorum = quorum_of(op);
+  quorum.error = replicas_differ();
+  if (!quorum.removal_check || sender == 0 || quorum.may_be_applied()) return;
+  RemovalCheck& check = *quorum.removal_check;
+  OwnerMask& rejectors = check.rejectors[size_t(std::countr_zero(sender))];
+  rejectors |= rejector;
+  const bool is_confirmed = check.holders != 0 && quorum.stage == Stage::kRepairingOwner;
+  if (!is_confirmed && !(quorum.is_checking_removal() && is_majority(rejectors, quorum.sets)))
+    return;
+  quorum.outvoted_owners |= is_confirmed ? rejector : sender;
+  quorum.tried_owners |= quorum.outvoted_owners;
+  Reader(*this).begin_quorum_read(renew_id(op));
+}
+
 void Repairer::push_entries(OpId op) {
   const RequestState& pending = state_of(op);
   QuorumState& quorum = quorum_of(op);
@@ -94,6 +151,16 @@ void Repairer::push_entries(OpId op) {
 void Repairer::check_push_acks(OpId op) {
   QuorumState& quorum = quorum_of(op);
   const OwnerMask holders = up_to_date_owners(quorum);
+  if (quorum.is_checking_removal()) {
+    if ((quorum.removal_check->contestants & ~holders) != 0 && !is_majority(holders, quorum.sets))
+      return;
+    quorum.removal_check->holders = holders;
+    quorum.stage = Stage::kReadingQuorum;
+    quorum.senders = quorum.entry_holders = 0;
+    quorum.subkeys.clear();
+    quorum.acked_senders.clear();
+    return Reader(*this).merge_reads(renew_id(op));
+  }
   if (quorum.stage == Stage::kRepairingOwner && (holders & quorum.sets.bit(quorum.mutator)) != 0) {
     // The mutation gets a new ID, so that a late acknowledgement of the push does not count for it.
     return Writer(*this).send_mutation(renew_id(op));
@@ -132,13 +199,15 @@ void Repairer::handle_ack(KeyAck ack) {
   shared.concurrency.record_response(ack.node, turn);
   shared.transfers.record_ack(ack.op, node_or_self(ack.node, turn), turn);
   RequestState* pending = shared.requests.find(ack.op);
-  if (!pending || !pending->quorum || ack.is_rejected ||
+  if (!pending || !pending->quorum || (ack.is_rejected && !ack.is_conflict) ||
       turn.env.buggify(CoordinatorFaultPoint::kIgnoreAck))
     return;
   QuorumState& quorum = *pending->quorum;
   const OwnerSets& sets = quorum.sets;
   const OwnerMask bit = sets.bit(node_or_self(ack.node, turn)) & sets.members;
   if (bit == 0) return;
+  const OwnerMask source = sets.bit(node_or_self(ack.source, turn));
+  if (ack.is_conflict) return handle_conflict(ack.op, bit, source);
   switch (quorum.stage) {
     case Stage::kMutating:
       // An acknowledgement can overtake the mutator's reply. `ignore_acks` is set if the owners
@@ -150,7 +219,6 @@ void Repairer::handle_ack(KeyAck ack) {
       return Writer(*this).check_write_quorum(ack.op);
     case Stage::kRepairingOwner:
     case Stage::kWritingBack: {
-      const OwnerMask source = sets.bit(node_or_self(ack.source, turn));
       for (size_t i = 0; i < quorum.acked_senders.size(); ++i) {
         if (bit == OwnerMask{1} << i) quorum.acked_senders[i] |= source;
       }

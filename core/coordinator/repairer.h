@@ -4,6 +4,7 @@
 // - Read repair updates the owners that returned stale entries to a read. Nothing waits for it.
 // - A write-back (Stage::kWritingBack) stores a result on W owners before the client gets it, so
 //   that no later quorum read returns an older state (C15).
+//   The same stage checks a removal that the responses disagree on (D24).
 // - Stage::kRepairingOwner gives the result of a quorum read to the owner that will execute a
 //   mutation, the mutator (C16).
 // - Stage::kCollecting resends an applied mutation to the owners that have not acknowledged it.
@@ -27,6 +28,9 @@ class Repairer : Component {
 
   // Sends missing entries to the owners whose responses were stale. The client does not wait.
   void read_repair(const RequestState& pending, const MergedResponses& merged);
+  // If a responder has a write that the merge has removed, and the request must not act on a loss,
+  // begins a RemovalCheck and returns true. The check ends with another call of merge_reads().
+  bool try_check_removals(OpId op, MergedResponses& merged);
   // Asks QuorumState::senders to send their entries to the owners that are not up to date.
   void push_entries(OpId op);
   // Queries each owner that has not acknowledged the mutation, and asks the executing owner to send
@@ -37,7 +41,11 @@ class Repairer : Component {
 
  private:
   void check_push_acks(OpId op);
+  void handle_conflict(OpId op, OwnerMask rejector, OwnerMask sender);
 };
+
+// The error for a key whose replicas differ although they have merged the same mutations.
+ClientError replicas_differ();
 
 // Picks one owner from `mask`, which must not be empty, to send entries, preferring this node.
 OwnerMask pick_owner(OwnerMask mask, const OwnerSets& sets, const Turn& turn);

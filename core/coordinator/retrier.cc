@@ -176,7 +176,7 @@ void Retrier::apply_configuration(OpId op) {
   const bool mutating = quorum.stage == Stage::kMutating;
   quorum.sets = sets;
   pending.raise_quorums(turn.configuration);
-  quorum.tried_owners = quorum.retry_round = 0;
+  quorum.tried_owners = quorum.outvoted_owners = quorum.retry_round = 0;
   quorum.home.reset();
   if (pending.awaits_bytes) return;
   if (quorum.stage == Stage::kReadingOne) quorum.clear_responses();
@@ -196,7 +196,8 @@ void Retrier::apply_configuration(OpId op) {
       return Repairer(*this).push_mutation(op);
     case Stage::kWritingBack:
       // A mutation does not read again: its write-back comes from the owner that executed it.
-      if (mutates(state_of(op).operation)) return Writer(*this).write_back_unmodified(op);
+      if (mutates(state_of(op).operation) && !quorum_of(op).is_checking_removal())
+        return Writer(*this).write_back_unmodified(op);
       return Reader(*this).begin_quorum_read(op);
     case Stage::kWaiting:
       return Writer(*this).begin_mutation(op);

@@ -92,4 +92,17 @@ Entry merge(EntryKind kind, const EntryWithBase& local, const EntryWithBase& rem
   return merged;
 }
 
+bool is_undone(EntryKind kind, const EntryWithBase& side, const Entry& merged) {
+  const auto is_known = [&](const LiveDot& live) {
+    return side.entry.find(live.dot) || side.has_seen(live.dot);
+  };
+  // Each owner clears the cutoff of an expiry entry on its own.
+  const auto is_kept = [&](const LiveDot& live) {
+    const LiveDot* kept = merged.find(live.dot);
+    return kept && (kind == EntryKind::kRedisExpiry || kept->payload == live.payload);
+  };
+  return std::all_of(merged.live.begin(), merged.live.end(), is_known) &&
+         !std::all_of(side.entry.live.begin(), side.entry.live.end(), is_kept);
+}
+
 }  // namespace vordb::crdt

@@ -23,4 +23,7 @@ struct EntryWithBase {
 // The caller removes the dots that are within its own base.
 Entry merge(EntryKind kind, const EntryWithBase& local, const EntryWithBase& remote);
 
+// Whether `merged` has removed or altered a write of `side` without adding one that is new to it.
+bool is_undone(EntryKind kind, const EntryWithBase& side, const Entry& merged);
+
 }  // namespace vordb::crdt

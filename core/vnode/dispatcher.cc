@@ -183,13 +183,13 @@ void Dispatcher::on_updates(const pb::PeerMessage& message, const crdt::ReplicaI
   if (vnode.roles.has_remote_peers() && is_too_far_ahead(from.node, timestamp_of(message))) {
     ++turn.metrics.replication.ignored_future_messages;
   } else if (message.has_delta()) {
-    merger().receive(message.delta(), from, message.partition_version());
+    merger().receive(message.delta(), from, message.partition_version(), Merger::Source::kDelta);
   } else if (message.has_push()) {
-    merger().receive(message.push(), from, message.partition_version());
+    merger().receive(message.push(), from, message.partition_version(), Merger::Source::kPush);
   } else if (message.has_gossip()) {
     const pb::Updates& updates = message.gossip();
     catch_up().record_batch(from.node, updates);
-    merger().receive(updates, from, message.partition_version(), /*is_background=*/true);
+    merger().receive(updates, from, message.partition_version(), Merger::Source::kGossip);
     // `unlogged` means that this vnode lacks mutations that are no longer in the sender's log.
     if (!updates.unlogged()) return;
     run_queued_tasks();  // merge first, so that these dots do not trigger a snapshot

@@ -212,6 +212,7 @@ void encode_body(const KeyAck& from, pb::PeerMessage* out) {
   to->set_op(from.op);
   to->set_source(from.source);
   to->set_rejected(from.is_rejected);
+  to->set_conflict(from.is_conflict);
 }
 
 void encode_body(const HomeProbe& from, pb::PeerMessage* out) {
@@ -384,6 +385,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyAck* to) {
   to->node = message.from_node();
   to->source = or_sender(from.source(), message);
   to->is_rejected = from.rejected();
+  to->is_conflict = from.conflict();
   return absl::OkStatus();
 }
 

@@ -114,6 +114,15 @@ struct EntryVersions {
     }
     return mask;
   }
+
+  OwnerMask contestants(const Entry& result, OwnerMask holders) const {
+    OwnerMask mask = 0;
+    for (size_t i = 0; i < entries.size(); ++i) {
+      if ((holders & responses[i].owner) == 0 && crdt::is_undone(kind, filled(i), result))
+        mask |= responses[i].owner;
+    }
+    return mask;
+  }
 };
 
 }  // namespace
@@ -135,8 +144,9 @@ MergedResponses merge_responses(std::span<const OwnerResponse> responses,
         compare_clocks_if_absent &&
         std::binary_search(requested_subkeys.begin(), requested_subkeys.end(), subkey);
     const OwnerMask holders = versions.holders(*result, exact);
+    const OwnerMask contestants = versions.contestants(*result, holders);
     if (!result->is_empty()) state->entries.push_back(KeyEntry{subkey, std::move(result)});
-    merged.entries.push_back({std::move(subkey), holders});
+    merged.entries.push_back({std::move(subkey), holders, contestants});
   }
   merged.state = std::move(state);
   merged.more = end.has_value();

@@ -44,6 +44,8 @@ struct MergedResponses {
   struct EntryHolders {
     std::string subkey;     // identifies the entry within the key
     OwnerMask holders = 0;  // the replicas that are up to date for the entry
+    // The replicas that have a write which the merge has removed without a replacement (D24).
+    OwnerMask contestants = 0;
   };
   // One item for each entry that was requested or that a replica returned, sorted by subkey.
   std::vector<EntryHolders> entries;

@@ -51,6 +51,15 @@ struct RedisRead {
   VORDB_FIELDS(RedisRead, commands, is_resp3, seed, page_begin)
 };
 
+// Determines whether a write that only some responses have was removed, or lost by a disk (D24).
+// The owners without the write push the entry, and the others accept or reject the removal.
+struct RemovalCheck {
+  OwnerMask contestants = 0;         // the responders that have the write
+  std::vector<OwnerMask> rejectors;  // for each sender in `sets.nodes`
+  OwnerMask holders = 0;             // the owners that have the removal; 0 until it is confirmed
+  VORDB_FIELDS(RemovalCheck, contestants, rejectors, holders)
+};
+
 // The progress of a request that may involve several owners.
 struct QuorumState {
   Stage stage = Stage::kReadingOne;
@@ -80,16 +89,21 @@ struct QuorumState {
   bool awaits_handoff() const { return sets.max_quorum() < largest_quorum(); }
 
   // ---- reads
-  OwnerMask tried_owners = 0;  // owners to skip, because they were already tried or failed
-  OwnerMask responders = 0;    // the owners that have an item in `responses`
+  Box<RemovalCheck> removal_check;  // set once the responses have disagreed on a removal
+  OwnerMask outvoted_owners = 0;    // owners whose copy of the key a majority has found corrupt
+  OwnerMask tried_owners = 0;       // owners to skip, because they were already tried or failed
+  OwnerMask responders = 0;         // the owners that have an item in `responses`
   std::vector<OwnerResponse> responses;
   CausalToken merged_token;          // union of the responses' causal contexts
   std::optional<ClientError> error;  // the last error from an owner
   void clear_responses() {
+    removal_check = {};
     responders = 0;
     responses.clear();
     merged_token = CausalToken{read.placement, {}, {}};
   }
+
+  bool is_checking_removal() const { return removal_check && removal_check->holders == 0; }
 
   // ---- pushes, in the stages kRepairingOwner and kWritingBack
   std::vector<std::string> subkeys;  // the entries to push
@@ -143,10 +157,11 @@ struct QuorumState {
   uint8_t retry_round = 0;         // the number of retries so far, for exponential backoff
   VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_checking_set_exists,
                needs_read, wants_all_replicas, all_replicas_until_us, may_read_whole_key, home,
-               read, causal_context, mutation, redis_read, tried_owners, responders, responses,
-               merged_token, error, subkeys, senders, entry_holders, acked_senders, mutator,
-               mutation_holders, was_resent, ignore_acks, write_back_if_no_op, write_back_always,
-               dot, reply, observation, retry_us, retry_round)
+               read, causal_context, mutation, redis_read, removal_check, outvoted_owners,
+               tried_owners, responders, responses, merged_token, error, subkeys, senders,
+               entry_holders, acked_senders, mutator, mutation_holders, was_resent, ignore_acks,
+               write_back_if_no_op, write_back_always, dot, reply, observation, retry_us,
+               retry_round)
 };
 
 // The state of a key listing (key_lister.h). Each partition is a separate operation (ListingPart).

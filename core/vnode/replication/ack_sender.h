@@ -27,6 +27,12 @@ class AckSender : Component {
   // Sends immediately, without waiting for the disk. Unless `is_rejected` is set, the caller must
   // know that the data is durable and that the partition version matches.
   void send_ack(const AckWaiter& waiter, bool is_rejected);
+  // Rejects data that lacks a write which no mutation has removed (D24).
+  void send_conflict(const AckWaiter& waiter) {
+    reply_to(
+        waiter,
+        KeyAck{.op = waiter.op, .source = waiter.source, .is_rejected = true, .is_conflict = true});
+  }
 
  private:
   ReplicationState& state_;

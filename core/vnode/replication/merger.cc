@@ -6,6 +6,7 @@
 
 #include "absl/container/inlined_vector.h"
 #include "core/base/assert.h"
+#include "core/base/sort_unique.h"
 #include "core/crdt/merge.h"
 #include "core/storage/codec.h"
 #include "core/vnode/common/change_writer.h"
@@ -20,9 +21,10 @@ using crdt::Entry;
 using crdt::ReplicaId;
 
 void Merger::receive(const pb::Updates& updates, const ReplicaId& from, uint64_t partition_version,
-                     bool is_background) {
+                     Source source) {
   MergeTask prototype;
-  prototype.is_background = is_background;
+  prototype.is_background = source == Source::kGossip;
+  prototype.is_repair = source != Source::kDelta;
   prototype.partition_version = partition_version;
   prototype.from = from;
   prototype.base = vector_from_pb(updates.base());
@@ -88,6 +90,8 @@ TaskStatus Merger::merge(KeyTask& task, TaskInput input) {
   // restart or by its removal from the cluster, after which its messages are rejected (D8).
   if (is_retired(merge.from, vnode.status.fence, turn.configuration)) return TaskStatus::kFinished;
   vnode.time.observe(merge.hlc, turn.env.clock.now());
+  const bool has_conflict =
+      merge.is_repair && !is_bucket_dropped && discard_unexplained_entries(task, type);
 
   // 3. Add its dots to the vnode clock and the log. The merge needs the earlier base: with the new
   // one, the local entries would appear to have seen and removed the arriving writes.
@@ -104,12 +108,39 @@ TaskStatus Merger::merge(KeyTask& task, TaskInput input) {
 
   // 5. Acknowledge the update once the batch is durable.
   for (const Origin& origin : merge.origins) {
-    AckSender(*this, state_)
-        .acknowledge_merge(
-            {origin.op, origin.node, origin.shard, merge.partition_version, merge.from.node},
-            /*is_rejected=*/is_bucket_dropped);
+    const AckWaiter waiter{origin.op, origin.node, origin.shard, merge.partition_version,
+                           merge.from.node};
+    AckSender sender(*this, state_);
+    has_conflict ? sender.send_conflict(waiter)
+                 : sender.acknowledge_merge(waiter, /*is_rejected=*/is_bucket_dropped);
   }
   return TaskStatus::kFinished;
+}
+
+// An incomplete vnode lacks dots that are in no log, so their effects arrive without them.
+bool Merger::discard_unexplained_entries(KeyTask& task, const types::DataType& type) {
+  if (!vnode.status.is_complete) return false;
+  MergeTask& merge = std::get<MergeTask>(task.action);
+  std::vector<std::string_view> explained;
+  for (const LoggedDot& logged : merge.dots) {
+    if (!vnode.clock.contains(logged.dot))
+      explained.insert(explained.end(), logged.subkeys.begin(), logged.subkeys.end());
+  }
+  sort_unique(explained);
+  const crdt::VersionVector base = vnode.clock.base();
+  const Hlc now = vnode.time.at(turn.env.clock.now());
+  const size_t discarded = std::erase_if(merge.entries, [&](const KeyEntry& remote) {
+    const Entry* local = task.load.state.find(remote.subkey);
+    if (!local || std::ranges::binary_search(explained, std::string_view(remote.subkey)))
+      return false;
+    crdt::EntryKind kind;
+    crdt::parse_kind(remote.subkey, &kind);
+    return !type.may_be_dropped(kind, *local, task.load.state, now) &&
+           crdt::is_undone(kind, {*local, base},
+                           crdt::merge(kind, {*local, base}, {*remote.entry, merge.base}));
+  });
+  vnode.needs_scrub |= discarded != 0;
+  return discarded != 0;
 }
 
 void Merger::add_dots(const KeyTask& task, bool is_bucket_dropped) {

@@ -27,10 +27,13 @@ class Merger : Component {
          const GarbageCollector& collector)
       : Component(component), state_(state), snapshot_(snapshot), collector_(collector) {}
 
+  // The message that carries updates. No client waits for gossip, so its reads have low priority.
+  enum class Source : uint8_t { kDelta, kPush, kGossip };
+
   // Starts a merge task for each key. `partition_version` identifies the set of owners that the
-  // sender knew. `is_background` marks a repair that no client waits for, with low-priority reads.
+  // sender knew.
   void receive(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t partition_version,
-               bool is_background = false);
+               Source source);
   // Starts the merge task of one key. `prototype` has the fields shared by all keys of the message.
   // Returns InvalidArgument if the update is malformed, or Unavailable if its bucket is not known
   // yet.
@@ -39,6 +42,9 @@ class Merger : Component {
   TaskStatus merge(KeyTask& task, TaskInput input);
 
  private:
+  // Removes the entries from the update that would undo a local write without a mutation that
+  // explains it (D24). Returns whether there were any.
+  bool discard_unexplained_entries(KeyTask& task, const types::DataType& type);
   void add_dots(const KeyTask& task, bool is_bucket_dropped);
   types::DataType::Replacements merge_entries(const KeyTask& task,
                                               const crdt::VersionVector& base_before);

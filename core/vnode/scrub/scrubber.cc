@@ -92,6 +92,10 @@ bool Scrubber::are_owners_available() const {
 }
 
 void Scrubber::tick() {
+  // Unresolved differences would otherwise start a scrub with every read.
+  if (std::exchange(vnode.needs_scrub, false) && !state_.is_urgent() &&
+      state_.unresolved_keys() == 0)
+    return begin(/*is_urgent=*/true, /*trusted_node=*/0);
   if (state_.run_) return compare_if_due();
   if (interval_us() == 0) return;
   const uint64_t now_us = turn.env.clock.monotonic_us();

@@ -4,6 +4,8 @@
 // an aborted session would lose the removals that the snapshot contains.
 #include "core/vnode/snapshot/snapshot_receiver.h"
 
+#include <algorithm>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -249,6 +251,7 @@ void SnapshotReceiver::finish() {
   ++turn.metrics.replication.received_snapshots;
   const crdt::VersionVector base_before = vnode.clock.base();
   CommitGroup& group = open_group();
+  if (vnode.status.is_complete) keep_unexplained_entries(tail);
   if (tail.is_partial) {
     state_.partial_copies_[source] = vnode.roles.partition_version;
   } else {
@@ -263,6 +266,39 @@ void SnapshotReceiver::finish() {
   merge_local_only_entries(tail, base_before);
   collector_.begin_strips();  // the new base makes causality metadata in entries redundant
   vnode.tasks.resume_key_tasks();
+}
+
+// D24. If the log has all mutations that this vnode lacks, it names every entry that they removed.
+void SnapshotReceiver::keep_unexplained_entries(SnapshotTail& tail) {
+  crdt::VnodeClock known = vnode.clock;
+  std::set<std::string, std::less<>> explained;
+  for (const Dot& dot : tail.void_dots) known.add(dot);
+  for (const CausalDelta::Key& key : tail.log) {
+    for (const LoggedDot& logged : key.dots) {
+      known.add(logged.dot);
+      for (const std::string& subkey : logged.subkeys)
+        explained.insert(entry_name(key.bucket, key.key, subkey));
+    }
+  }
+  if (!known.covers(tail.clock)) return;
+  const Hlc now = vnode.time.at(turn.env.clock.now());
+  const auto is_covered = [&](const crdt::LiveDot& live) {
+    return vnode.clock.contains(live.dot) && tail.base.covers(live.dot);
+  };
+  const size_t kept = std::erase_if(tail.local_only_entries, [&](const auto& local) {
+    const auto& [raw, entry] = local;
+    EntryName name;
+    crdt::EntryKind kind;
+    if (explained.contains(raw) || std::ranges::none_of(entry->live, is_covered) ||
+        !parse_entry_name(raw, &name) || !crdt::parse_kind(name.subkey, &kind))
+      return false;
+    const Bucket* bucket = turn.configuration.bucket(name.bucket);
+    const auto header = tail.redis_keys.find(key_begin(name.bucket, name.key));
+    return bucket &&
+           !types::data_type(*bucket).may_be_dropped(
+               kind, *entry, header == tail.redis_keys.end() ? KeyState{} : header->second, now);
+  });
+  vnode.needs_scrub |= kept != 0;
 }
 
 // Goes backwards, so that removals from a large Redis key do not move its remaining entries.

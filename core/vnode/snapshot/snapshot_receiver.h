@@ -54,6 +54,8 @@ class SnapshotReceiver : Component {
   void save_redis_records(SnapshotScanTask& task, absl::Status* status);
   // Builds the final write batch, which applies the snapshot's removals and its vnode clock.
   void finish();
+  // Removes those entries from `tail.local_only_entries` that the sender must have lost.
+  void keep_unexplained_entries(SnapshotTail& tail);
   void merge_local_only_entries(SnapshotTail& tail, const crdt::VersionVector& base_before);
   // These two functions add dots (mutation IDs) to the vnode clock and the replication log. The
   // first adds those whose entries are already merged, and the second adds the rest at the end.

@@ -105,8 +105,9 @@ struct MergeTask {
   uint64_t partition_version = 0;    // the sender's partition version
   uint64_t snapshot_session_id = 0;  // the receiver's snapshot session ID; 0: not snapshot data
   bool is_background = false;        // anti-entropy or snapshot data; no client waits for it
+  bool is_repair = false;            // a push or gossip, which has the dots of all its changes (D3)
   VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, partition_version,
-               snapshot_session_id, is_background)
+               snapshot_session_id, is_background, is_repair)
 };
 
 // Garbage-collects one entry from Table::kGcQueue: deletes the entry, or purges its expired key. If

@@ -74,6 +74,7 @@ struct SharedState {
   // Work in progress.
   UncommittedWrites uncommitted;
   TaskTable tasks;
+  bool needs_scrub = false;  // a peer's entry has differed from the local one without a cause (D24)
   // The entry_name_hash() of the entries that a scrub suspects. Any update of one removes it (D22).
   std::set<uint64_t> watched_entries;
   void record_update(const KeyTask& task, std::string_view subkey) {
@@ -149,7 +150,7 @@ struct SharedState {
   void add_to(Fingerprint& fingerprint) const;
   void check_invariants() const;
   VORDB_FIELDS(SharedState, id, self, roles, clock, status, time, unstripped_entries, log,
-               journaled, lifecycle, durable, peers, stable_time, uncommitted, tasks,
+               journaled, lifecycle, durable, peers, stable_time, uncommitted, tasks, needs_scrub,
                watched_entries)
 };
 
