@@ -33,6 +33,7 @@ bool are_all_equal(const std::vector<uint64_t>& contents) {
 std::optional<Difference> collect_difference(uint64_t name, std::span<const RangeCopy> copies) {
   Difference difference;
   for (const RangeCopy& copy : copies) {
+    difference.origins.push_back(copy.origin);
     SharedEntry& entry = difference.copies.emplace_back();
     if (!copy.contents.contains(name)) continue;
     const auto sent = copy.wanted.find(name);
@@ -79,10 +80,16 @@ bool Difference::are_equal(size_t owner, size_t other) const {
 }
 
 std::optional<size_t> Difference::find_majority() const {
+  std::vector<size_t> voters;
   for (size_t owner = 0; owner < copies.size(); ++owner) {
-    size_t votes = 0;
-    for (size_t other = 0; other < copies.size(); ++other) votes += are_equal(owner, other);
-    if (2 * votes > copies.size()) return owner;
+    const auto is_original = [&](size_t voter) {
+      return origins[voter] == origins[owner] && are_equal(voter, owner);
+    };
+    if (std::ranges::none_of(voters, is_original)) voters.push_back(owner);
+  }
+  for (const size_t owner : voters) {
+    const auto agrees = [&](size_t voter) { return are_equal(owner, voter); };
+    if (2 * size_t(std::ranges::count_if(voters, agrees)) > voters.size()) return owner;
   }
   return std::nullopt;
 }

@@ -39,17 +39,21 @@ struct RangeCopy {
   std::map<uint64_t, uint64_t> contents;  // the content_hash() of each entry
   std::map<uint64_t, NamedEntry> wanted;  // the entries that the round has requested in full
   Hlc hlc;  // at least the timestamp of any mutation that the copy reflects
+  // The node from whose disk the entries originate: the owner, or the source of its snapshot.
+  NodeNumber origin = 0;
   uint64_t hash() const;
-  VORDB_FIELDS(RangeCopy, contents, wanted, hlc)
+  VORDB_FIELDS(RangeCopy, contents, wanted, hlc, origin)
 };
 
 // An entry whose difference no mutation in flight can explain.
 struct Difference {
   std::string name;
   std::vector<SharedEntry> copies;  // by owner; null: absent
+  std::vector<NodeNumber> origins;  // by owner; see RangeCopy
 
   bool are_equal(size_t owner, size_t other) const;
-  // Returns an owner whose copy more than half of all owners have.
+  // Returns an owner whose copy has more than half of the votes. Equal copies with the same
+  // origin have one vote (D25).
   std::optional<size_t> find_majority() const;
   // Whether replacing the copy of `owner` with that of `source` destroys no write.
   bool can_replace(size_t owner, size_t source, crdt::EntryKind kind) const;

@@ -83,7 +83,8 @@ std::optional<RangeCopy> decode_copy(const pb::ScrubResponse& response) {
 // A nonzero `move_epoch` means that the partition is moving to other owners.
 bool Scrubber::can_scrub() const {
   return vnode.roles.is_owner && vnode.roles.move_epoch == 0 && vnode.durable.status.is_activated &&
-         !vnode.is_corrupt() && !vnode.is_erased() && !is_fetching_snapshot_;
+         vnode.durable.status.is_complete && !vnode.is_corrupt() && !vnode.is_erased() &&
+         !is_fetching_snapshot_;
 }
 
 bool Scrubber::are_owners_available() const {
@@ -101,7 +102,12 @@ void Scrubber::tick() {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   if (state_.due_us_ == 0)
     state_.due_us_ = now_us + spread(vnode.id, vnode.self.node) % interval_us() + 1;
-  if (now_us >= state_.due_us_ || turn.env.buggify(VnodeFaultPoint::kStartScrubEarly))
+  // A copy has no vote of its own beside its source until it is verified (D25).
+  const bool is_new_copy = contains(vnode.roles.all_owners, vnode.status.copied_from) &&
+                           can_scrub() && are_owners_available() &&
+                           !std::exchange(state_.has_checked_copy_, true);
+  if (is_new_copy || now_us >= state_.due_us_ ||
+      turn.env.buggify(VnodeFaultPoint::kStartScrubEarly))
     begin(/*is_urgent=*/false, /*trusted_node=*/0);
 }
 
@@ -189,7 +195,8 @@ void Scrubber::read_range(ScrubTask task, ReadResult* read_result) {
   });
   if (!result) return;
   absl::Status status = result->status;
-  RangeCopy copy{.hlc = vnode.time.last()};
+  const NodeNumber source = vnode.status.copied_from;
+  RangeCopy copy{.hlc = vnode.time.last(), .origin = source != 0 ? source : vnode.self.node};
   uint64_t bytes = 0;
   for (const Record& record : result->records) bytes += record.key.size() + record.value.size();
   std::vector<std::span<const Record>> keys = split_by_key(result->records);
@@ -269,6 +276,7 @@ void Scrubber::respond(const ScrubTask& task, Verdict verdict, const RangeCopy& 
   response->set_session(task.session);
   response->set_verdict(verdict);
   response->set_hlc(copy.hlc.word);
+  response->set_copied_from(vnode.status.copied_from);
   if (verdict == kTooLarge) response->set_to(task.end);
   if (verdict == kDifferent) {
     for (const auto& [name, content] : copy.contents) {
@@ -299,6 +307,7 @@ void Scrubber::receive(const pb::ScrubResponse& response, NodeNumber from) {
       response.verdict() == kSame ? range.copies.at(vnode.self.node) : decode_copy(response);
   if (!copy) return;
   copy->hlc = Hlc{response.hlc()};
+  copy->origin = response.copied_from() != 0 ? response.copied_from() : from;
   range.copies[from] = *std::move(copy);
   if (range.copies.size() == state_.run_->owners.size()) end_round();
 }
@@ -528,7 +537,9 @@ void Scrubber::conclude() {
 
 void Scrubber::record_verification(Hlc began_at) {
   retire_findings(/*except_time_ms=*/0);
-  if (began_at.ms() > vnode.status.verified_ms) mutable_status().verified_ms = began_at.ms();
+  if (began_at.ms() <= vnode.status.verified_ms) return;
+  mutable_status().verified_ms = began_at.ms();
+  mutable_status().copied_from = 0;
 }
 
 void Scrubber::abandon() {

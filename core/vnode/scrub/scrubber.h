@@ -71,14 +71,15 @@ class ScrubState {
                  range)
   };
 
-  uint64_t due_us_ = 0;  // the start of the next periodic scrub; 0: not scheduled yet
+  uint64_t due_us_ = 0;            // the start of the next periodic scrub; 0: not scheduled yet
+  bool has_checked_copy_ = false;  // a scrub was begun because this vnode is an unverified copy
   Box<Run> run_;
   std::vector<ScrubFinding> findings_;  // the latest ones, oldest first
   // The Redis keys of the current range that this owner has repaired.
   std::set<std::pair<BucketId, std::string>> repaired_keys_;
   ParkedTasks<ScrubTask> tasks_;
 
-  VORDB_FIELDS(ScrubState, due_us_, run_, findings_, repaired_keys_, tasks_)
+  VORDB_FIELDS(ScrubState, due_us_, has_checked_copy_, run_, findings_, repaired_keys_, tasks_)
 };
 
 class Scrubber : Component {

@@ -36,7 +36,32 @@ EntryName entry_name_of(const Record& record) {
 
 }  // namespace
 
-void SnapshotReceiver::maybe_fetch(NodeNumber from) {
+// D25. The nth new owner of a move copies from the nth owner that it replaces. After the cutover,
+// those are draining. Returns `fallback` if there is no such source, or 0 if it has yet to
+// announce.
+NodeNumber SnapshotReceiver::choose_source(NodeNumber fallback) const {
+  const Roles& roles = vnode.roles;
+  if (vnode.status.is_complete || state_.has_aborted_ || !roles.is_serving()) return fallback;
+  const std::vector<NodeNumber>& staying = roles.move_epoch != 0 ? roles.next_owners : roles.owners;
+  std::vector<NodeNumber> outgoing;
+  for (const NodeNumber peer : roles.site_peers) {
+    const PeerView* view = vnode.peers.find(peer);
+    const bool may_have_data =
+        view ? view->is_complete && !vnode.clock.covers(view->clock) : contains(roles.owners, peer);
+    if (!contains(staying, peer) && may_have_data && turn.is_available(peer) &&
+        !contains(turn.blocked_peers, peer))
+      outgoing.push_back(peer);
+  }
+  if (outgoing.empty()) return fallback;
+  const size_t rank = std::ranges::count_if(roles.next_owners, [&](NodeNumber node) {
+    return node < vnode.self.node && !contains(roles.owners, node);
+  });
+  const NodeNumber source = outgoing[rank % outgoing.size()];
+  return vnode.peers.find(source) ? source : 0;
+}
+
+void SnapshotReceiver::maybe_fetch(NodeNumber offered) {
+  const NodeNumber from = choose_source(offered);
   IncomingSnapshot& snapshot = state_.incoming_;
   const PeerView* peer = vnode.peers.find(from);
   snapshot.set_queued_source(0);
@@ -254,8 +279,9 @@ void SnapshotReceiver::finish() {
   if (vnode.status.is_complete) keep_unexplained_entries(tail);
   if (tail.is_partial) {
     state_.partial_copies_[source] = vnode.roles.partition_version;
-  } else {
+  } else if (!vnode.status.is_complete) {
     mutable_status().mark_complete();
+    mutable_status().copied_from = source;
   }
   add_logged_dots(tail);
   group.snapshot_clock.join(tail.clock);
@@ -345,6 +371,7 @@ void SnapshotReceiver::add_logged_dots(const SnapshotTail& tail) {
 }
 
 void SnapshotReceiver::abort_session() {
+  state_.has_aborted_ = true;
   turn.background_limits.release_transfer(vnode.id);
   state_.incoming_.end();
   --turn.incoming_snapshots;

@@ -25,9 +25,10 @@ class SnapshotReceiver : Component {
                    const GarbageCollector& collector)
       : Component(component), state_(state), merger_(merger), collector_(collector) {}
 
-  // Requests a snapshot from `from`, or queues the request, if this vnode lacks any mutation that
-  // `from` has reported, or if both are incomplete.
-  void maybe_fetch(NodeNumber from);
+  // Requests a snapshot from `offered`, or queues the request, if this vnode lacks any mutation
+  // that `offered` has reported, or if both are incomplete. A new owner prefers the owner that it
+  // replaces as its source.
+  void maybe_fetch(NodeNumber offered);
   void receive(const pb::SnapshotPart& part, const crdt::ReplicaId& from);
   // Called every shard tick. Sends scheduled requests and retries those that timed out.
   void poll();
@@ -40,6 +41,7 @@ class SnapshotReceiver : Component {
   }
 
  private:
+  NodeNumber choose_source(NodeNumber fallback) const;
   // Acquires or renews the slot that a request to a distant `source` needs.
   bool try_acquire_slot(NodeNumber source);
   void request_part();

@@ -69,10 +69,11 @@ class SnapshotState {
 
   IncomingSnapshot incoming_;
   std::map<NodeNumber, uint64_t> partial_copies_;  // the partition version, by sender
+  bool has_aborted_ = false;                       // a transfer has failed, so any source will do
   ParkedTasks<SnapshotScanTask> scans_;
   SnapshotSessionTable sessions_;  // outgoing
   ParkedTasks<SnapshotSendTask> sends_;
-  VORDB_FIELDS(SnapshotState, incoming_, partial_copies_, scans_, sessions_, sends_)
+  VORDB_FIELDS(SnapshotState, incoming_, partial_copies_, has_aborted_, scans_, sessions_, sends_)
 };
 
 }  // namespace vordb::vnode

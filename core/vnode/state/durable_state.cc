@@ -25,6 +25,7 @@ void encode_status(const ReplicaStatus& from, pb::VnodeState* to) {
   to->set_results_since(from.results_since_epoch);
   to->set_created_epoch(from.created_epoch);
   to->set_verified_ms(from.verified_ms);
+  to->set_copied_from(from.copied_from);
 }
 
 ReplicaStatus decode_status(const pb::VnodeState& from) {
@@ -50,6 +51,7 @@ ReplicaStatus decode_status(const pb::VnodeState& from) {
   status.results_since_epoch = from.results_since();
   status.created_epoch = from.created_epoch();
   status.verified_ms = from.verified_ms();
+  status.copied_from = from.copied_from();
   return status;
 }
 

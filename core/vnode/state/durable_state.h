@@ -61,9 +61,11 @@ struct ReplicaStatus {
   uint64_t results_since_epoch = 0;
   uint64_t created_epoch = 0;  // of the configuration under which the vnode was created
   uint64_t verified_ms = 0;    // see ScrubReport
+  NodeNumber copied_from = 0;  // the source of its snapshot, until a scrub has verified it (D25)
   bool operator==(const ReplicaStatus&) const = default;
   VORDB_FIELDS(ReplicaStatus, fence, seals, is_activated, is_complete, copied_dots, can_serve_reads,
-               buckets, buckets_with_summaries, results_since_epoch, created_epoch, verified_ms)
+               buckets, buckets_with_summaries, results_since_epoch, created_epoch, verified_ms,
+               copied_from)
 };
 void encode_status(const ReplicaStatus& from, pb::VnodeState* to);
 ReplicaStatus decode_status(const pb::VnodeState& from);
