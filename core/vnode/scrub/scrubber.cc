@@ -335,6 +335,11 @@ void Scrubber::end_round() {
         std::min(kFirstRecheckUs << range.rounds, turn.env.knobs.vnode.scrub_timeout_us);
     return vnode.stable_time.request(range.comparison.settled_at());
   }
+  // A repair can be cancelled or fail, so only another comparison shows that the copies are equal.
+  if (range.needs_recheck) {
+    range = {.begin = std::string(range.begin), .end = std::string(range.end), .is_recheck = true};
+    return;
+  }
   ++turn.metrics.scrub.matched_ranges;
   turn.metrics.scrub.matched_entries += local.contents.size();
   if (range.end.empty()) return conclude();
@@ -358,7 +363,8 @@ void Scrubber::resolve(const Difference& difference) {
   for (size_t owner = 0; owner < run.owners.size(); ++owner) {
     if (source && difference.are_equal(owner, *source)) continue;
     deviating.push_back(run.owners[owner]);
-    if (!source || (run.trusted_node == 0 && !difference.can_replace(owner, *source, kind))) {
+    if (!source || (run.trusted_node == 0 && !difference.can_replace(owner, *source, kind)) ||
+        (run.owners[owner] == vnode.self.node && run.range.is_recheck)) {
       state = State::kUnresolved;
     } else if (run.owners[owner] != vnode.self.node) {
       state = std::max(state, State::kDelegated);
@@ -368,13 +374,14 @@ void Scrubber::resolve(const Difference& difference) {
       task.action = RepairTask{std::string(name.subkey), difference.copies[owner],
                                difference.copies[*source]};
       vnode.tasks.start(std::move(task));
-      repairs_locally = true;
+      repairs_locally = run.range.needs_recheck = true;
       if (crdt::is_redis(kind)) state_.repaired_keys_.emplace(name.bucket, name.key);
     }
   }
   if (!repairs_locally) vnode.watched_entries.erase(entry_name_hash(difference.name));
-  ++turn.metrics.scrub.differences;
-  run.has_left_difference |= state != State::kRepaired;
+  turn.metrics.scrub.differences += !run.range.is_recheck;
+  if (state == State::kRepaired) return;  // repair() records it, if it succeeds
+  run.has_left_difference = true;
   record_finding(name.bucket, name.key, state, std::move(deviating));
 }
 
@@ -399,6 +406,7 @@ TaskStatus Scrubber::repair(KeyTask& task) {
       {repair.subkey, repair.before, std::make_shared<const crdt::Entry>(std::move(after))});
   ChangeWriter(*this).store(task, types::data_type(*bucket), edit);
   ++turn.metrics.scrub.repairs;
+  record_finding(task.bucket, task.key, ScrubFinding::State::kRepaired, {vnode.self.node});
   return TaskStatus::kFinished;
 }
 

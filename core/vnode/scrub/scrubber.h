@@ -57,7 +57,10 @@ class ScrubState {
     uint64_t retry_us = 0;                   // the next round begins at this time at the latest
     uint32_t rounds = 0;                     // since the last progress
     std::map<NodeNumber, RangeCopy> copies;  // those that the current round has collected
-    VORDB_FIELDS(Range, begin, end, comparison, session, retry_us, rounds, copies)
+    bool needs_recheck = false;              // this owner has begun to repair one of its entries
+    bool is_recheck = false;                 // the range is compared again after those repairs
+    VORDB_FIELDS(Range, begin, end, comparison, session, retry_us, rounds, copies, needs_recheck,
+                 is_recheck)
   };
   struct Run {
     std::vector<NodeNumber> owners;  // of all sites, including this one
