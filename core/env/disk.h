@@ -73,6 +73,7 @@ struct DiskEvent {
 enum class FreeSpace : uint8_t {
   kEnough,
   kLow,       // less than the reserve: clients may not add data
+  kVeryLow,   // less than three quarters of it: neither may replication
   kCritical,  // less than half of the reserve: only writes that free space are allowed
 };
 

@@ -174,8 +174,8 @@ void Dispatcher::on_peer_message(const pb::PeerMessage& message) {
 void Dispatcher::on_updates(const pb::PeerMessage& message, const crdt::ReplicaId& from) {
   // An empty vnode accepts no data before it has the fence (D8), and a former owner accepts only
   // the snapshot that it needs for its handoff. Gossip resends dropped data where needed. Unless
-  // free space is critical, a replica accepts everything: garbage collection waits until all owners
-  // have merged a deletion (D10), so otherwise no owner could free space.
+  // free space is critical, a replica accepts at least the removals: garbage collection waits until
+  // all owners have merged them (D10), so otherwise no owner could free space.
   const bool is_awaited_part = features_.snapshot.is_fetching() && message.has_snapshot_part();
   if (!vnode.status.is_activated || !(vnode.roles.is_serving() || is_awaited_part) ||
       turn.env.disk.free_space() == FreeSpace::kCritical)

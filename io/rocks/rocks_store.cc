@@ -321,9 +321,10 @@ FreeSpace RocksStore::free_space() {
   bytes_since_space_check_.store(0, std::memory_order_relaxed);
   // If the free space is unknown, the file system is treated as full.
   const std::optional<uint64_t> free = available_bytes(options_.directory);
-  const FreeSpace space = free >= reserve       ? FreeSpace::kEnough
-                          : free >= reserve / 2 ? FreeSpace::kLow
-                                                : FreeSpace::kCritical;
+  const FreeSpace space = free >= reserve           ? FreeSpace::kEnough
+                          : free >= reserve / 4 * 3 ? FreeSpace::kLow
+                          : free >= reserve / 2     ? FreeSpace::kVeryLow
+                                                    : FreeSpace::kCritical;
   free_space_.store(space, std::memory_order_relaxed);
   return space;
 }

@@ -20,6 +20,17 @@ namespace vordb::vnode {
 using crdt::Entry;
 using crdt::ReplicaId;
 
+namespace {
+
+bool holds_data(crdt::EntryKind kind, const Entry& entry) {
+  const bool is_member = kind == crdt::EntryKind::kElement || kind == crdt::EntryKind::kRedisMember;
+  return std::ranges::any_of(entry.live, [&](const crdt::LiveDot& live) {
+    return is_member || !live.payload.value.empty();
+  });
+}
+
+}  // namespace
+
 void Merger::receive(const pb::Updates& updates, const ReplicaId& from, uint64_t partition_version,
                      Source source) {
   MergeTask prototype;
@@ -43,6 +54,7 @@ absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& p
   turn.cache.prefetch(task.hash);
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   MergeTask merge = prototype;
+  const bool is_disk_full = turn.env.disk.free_space() == FreeSpace::kVeryLow;
   for (const pb::KeyEntry& e : update.entries()) {
     auto entry = std::make_shared<Entry>();
     crdt::EntryKind kind;
@@ -52,6 +64,9 @@ absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& p
       turn.env.telemetry.log(LogLevel::kWarning, "rejected a malformed entry from a peer");
       return absl::InvalidArgumentError("an entry is malformed");
     }
+    // The remaining space is reserved for deletions, which are the only way out of a full disk.
+    if (is_disk_full && holds_data(kind, *entry))
+      return absl::ResourceExhaustedError("the disk is full");
     merge.entries.push_back(KeyEntry{e.subkey(), std::move(entry)});
   }
   if (absl::Status status = decode_dots(update, &merge.dots); !status.ok()) return status;

@@ -35,8 +35,8 @@ class Merger : Component {
   void receive(const pb::Updates& updates, const crdt::ReplicaId& from, uint64_t partition_version,
                Source source);
   // Starts the merge task of one key. `prototype` has the fields shared by all keys of the message.
-  // Returns InvalidArgument if the update is malformed, or Unavailable if its bucket is not known
-  // yet.
+  // Returns InvalidArgument if the update is malformed, Unavailable if its bucket is not known
+  // yet, or ResourceExhausted if there is no disk space for its data.
   absl::Status receive_key(const pb::KeyUpdate& update, const MergeTask& prototype);
   // Runs a merge task until it ends or has to wait for the disk.
   TaskStatus merge(KeyTask& task, TaskInput input);

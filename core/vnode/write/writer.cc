@@ -161,7 +161,7 @@ bool Writer::try_admit(KeyTask& task) {
                         !state_.requests_.try_record(mutation.from, mutation.shard, mutation.op);
   if (mutate.is_duplicate && mutation.request_token.empty()) return false;
   const FreeSpace space = turn.env.disk.free_space();
-  mutate.is_disk_low = space == FreeSpace::kLow;
+  mutate.is_disk_low = space != FreeSpace::kEnough;
   if (std::optional<ClientError> error = admission_error(mutation, space)) {
     if (!mutate.is_duplicate) reject(mutate, *std::move(error));
     return false;
@@ -188,7 +188,7 @@ std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation, 
   if (turn.is_disk_stalled) return disk_stalled();
   if (auto error = home_.check(mutation.home_role, mutation.partition_version)) return error;
   if (!vnode.status.is_activated) return not_synced();
-  if (space == FreeSpace::kLow &&
+  if (space != FreeSpace::kEnough && space != FreeSpace::kCritical &&
       types::data_type(row_of(mutation.operation).type).adds_data(mutation)) {
     return disk_full("free disk space is below min_free_mb",
                      "free up disk space; reads, removals and deletions still work");
