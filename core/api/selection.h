@@ -19,6 +19,8 @@ struct Selection {
   // steps.
   uint32_t limit = 0;
   bool is_blind_write = false;  // true if the old string is not needed, as for a plain SET
+  // For a purge: the data that has expired before this time is removed even if that is not stable.
+  Hlc purge_time = {};
 
   static Selection of(const KeyRead& read) {
     return {read.subkeys, read.scan, read.after.value_or(""), read.limit};
@@ -31,7 +33,7 @@ struct Selection {
   }
   bool is_header_only() const { return members.empty() && scan == MemberScan::kNone; }
   bool operator==(const Selection&) const = default;
-  VORDB_FIELDS(Selection, members, scan, begin, limit, is_blind_write)
+  VORDB_FIELDS(Selection, members, scan, begin, limit, is_blind_write, purge_time)
 };
 
 // Whether the read is a recount: it loads all members of a key, so that the coordinator can count

@@ -344,9 +344,11 @@ class RedisType final : public DataType {
   Edit purge(const LoadedKey& key, const Stamp& stamp, Hlc stable_time) const override {
     const std::string_view end = key.has_more ? key.page_end : redis::kMembersEnd;
     KeyEditor editor(key.state);
-    KeyWriter(editor, stamp.clock, stamp.dot, stamp.hlc)
-        .purge(KeyView(key.state, stamp.hlc.ms()), KeyView::at_stable_time(key.state, stable_time),
-               key.selection->begin, end);
+    KeyWriter writer(editor, stamp.clock, stamp.dot, stamp.hlc);
+    const Hlc purge_time = key.selection->purge_time;
+    const KeyView stable = KeyView::at_stable_time(key.state, std::max(stable_time, purge_time));
+    if (purge_time != Hlc{}) writer.purge_header(stable);
+    writer.purge(KeyView(key.state, stamp.hlc.ms()), stable, key.selection->begin, end);
     Edit edit = to_edit(editor);
     if (end != redis::kMembersEnd) edit.resume_after = end;
     return edit;

@@ -253,6 +253,7 @@ void Dispatcher::tick() {
   GroupCommitter(*this).renew_upper_bound();
   announcer().tick();
   handoff().advance();
+  collector().record_offline_peers();
   collector().begin_log_trim();
   GroupCommitter(*this).spill_if_peer_is_down();
   scrubber().tick();
@@ -262,6 +263,7 @@ void Dispatcher::sweep() {
   if (vnode.is_erased() || turn.env.buggify(VnodeFaultPoint::kDelaySweep)) return;
   StabilityTracker(*this).update_stable_time();
   collector().begin_scan(ScanTask::Kind::kDue);
+  collector().begin_expired_scan();
   collector().begin_scan(ScanTask::Kind::kResults);
 }
 

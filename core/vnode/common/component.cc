@@ -106,6 +106,13 @@ bool Component::is_too_far_ahead(NodeNumber from, Hlc sent) const {
          });
 }
 
+bool Component::is_stable_time_blocked() const {
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  return std::ranges::any_of(vnode.roles.peers, [&](NodeNumber peer) {
+    return !turn.is_available(peer) || vnode.peers.lag_us(peer, now_us) != 0;
+  });
+}
+
 void Component::record_transfer_latency(NodeNumber source, uint64_t requested_us) const {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   if (TransferWindow* window = distant_window(source))

@@ -91,6 +91,8 @@ struct Component {
   // Whether the timestamp `sent` of the peer `from` must be ignored, with the data that carries it,
   // because it comes from another site and is too far ahead (S12).
   bool is_too_far_ahead(NodeNumber from, Hlc sent) const;
+  // Whether a peer is unavailable or this vnode lags behind one, which stops the stable time.
+  bool is_stable_time_blocked() const;
   // Records that a request to `source` was answered, or has timed out, now.
   void record_transfer_latency(NodeNumber source, uint64_t requested_us) const;
   // Returns a random nonzero ID for a snapshot transfer or scrub. It must be unique across

@@ -251,8 +251,9 @@ void RedisLoader::plan_scan(RedisLoad& load, const redis::KeyView& key, bool is_
 // of the others must name one of its entries (R5), so that entry is fetched too.
 void RedisLoader::plan_purge(RedisLoad& load, const KeyState& header,
                              const redis::KeyView& key) const {
-  const Hlc before =
-      redis::KeyView::at_stable_time(header, vnode.stable_time.local).obsolete_before();
+  const Hlc before = redis::KeyView::at_stable_time(
+                         header, std::max(vnode.stable_time.local, load.selection.purge_time))
+                         .obsolete_before();
   const auto& rows = key.summary().rows;
   if (!key.has_type_conflict() && std::none_of(rows.begin(), rows.end(), [&](const auto& row) {
         return row.instance < before;

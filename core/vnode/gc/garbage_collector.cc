@@ -32,6 +32,8 @@ constexpr uint64_t kResultTtlMs = 10 * 60 * 1000;
 constexpr uint64_t kResultScanIntervalMs = kResultTtlMs / 4;
 // A shard has few slots for fast scans. A slot expires, so that a dropped vnode cannot leak it.
 constexpr uint64_t kFastScanLeaseUs = 1'000'000;
+// The time in which a vnode normally merges all mutations of a peer's announcement.
+constexpr uint64_t kAnnouncementDelayIntervals = 3;
 
 }  // namespace
 
@@ -44,6 +46,28 @@ void GarbageCollector::begin_scan(ScanTask::Kind kind) {
   state_.cursors_.begin(
       kind, kind == ScanTask::Kind::kDue ? vnode.time.tick(turn.env.clock.now()) : Hlc{});
   scan(kind, turn.env.knobs.vnode.sweep_page_records);
+}
+
+// The scan ends where the available peers have not reported all their renewals yet.
+void GarbageCollector::begin_expired_scan() {
+  constexpr ScanTask::Kind kKind = ScanTask::Kind::kExpired;
+  if (vnode.is_corrupt() || state_.cursors_.in_progress(kKind) || !is_stable_time_blocked()) return;
+  const Hlc now = vnode.time.tick(turn.env.clock.now());
+  uint64_t end_ms = now.ms();
+  for (const NodeNumber peer : vnode.roles.peers) {
+    const PeerView* view = vnode.peers.find(peer);
+    if (view && turn.is_available(peer)) end_ms = std::min(end_ms, view->hlc.ms());
+  }
+  end_ms -= std::min(end_ms, kAnnouncementDelayIntervals * turn.options.sync_interval_ms);
+  state_.cursors_.begin(kKind, Hlc::from_ms(end_ms));
+  scan(kKind, turn.env.knobs.vnode.sweep_page_records);
+}
+
+void GarbageCollector::record_offline_peers() {
+  std::erase_if(vnode.offline_since,
+                [&](const auto& peer) { return !contains(turn.offline_peers, peer.first); });
+  for (const NodeNumber peer : turn.offline_peers)
+    vnode.offline_since.try_emplace(peer, vnode.time.at(turn.env.clock.now()));
 }
 
 void GarbageCollector::begin_log_trim() {
@@ -66,7 +90,7 @@ void GarbageCollector::continue_fast_scans() {
         vnode.is_erased())
       continue;
     // The tasks of the last page may still be waiting for the disk.
-    const bool starts_tasks = kind == ScanTask::Kind::kDue || kind == ScanTask::Kind::kUnstripped;
+    const bool starts_tasks = kind != ScanTask::Kind::kResults && kind != ScanTask::Kind::kDotLog;
     if (starts_tasks && vnode.tasks.size() > knobs.fast_page_records) continue;
     if (turn.background_limits.fast_scans.acquire(vnode.id, knobs.max_fast_scans, now_us,
                                                   now_us + kFastScanLeaseUs))
@@ -89,13 +113,18 @@ std::optional<Dot> GarbageCollector::next_trim_target() {
 void GarbageCollector::scan(ScanTask::Kind kind, uint64_t records) {
   // Indexed by ScanTask::Kind.
   static constexpr Table kTables[] = {Table::kGcQueue, Table::kResults, Table::kDots,
-                                      Table::kUnstripped};
+                                      Table::kUnstripped, Table::kGcQueue};
   const Table table = kTables[int(kind)];
   const std::string& last_key = state_.cursors_.last_key(kind);
   ScanTask task{kind};
   ReadRequest request = table_read(table);
   if (!last_key.empty()) request.begin = last_key + '\0';
-  if (kind == ScanTask::Kind::kDue) {
+  if (kind == ScanTask::Kind::kExpired && last_key.empty()) {
+    const Hlc begin = std::max(state_.expired_begin_, vnode.stable_time.local);
+    request.begin = record_key(vnode.id, table, gc_queue_name(begin, {}));
+    state_.expired_begin_ = std::max(begin, state_.cursors_.end_time(kind));
+  }
+  if (table == Table::kGcQueue) {
     request.end = record_key(vnode.id, table, gc_queue_name(state_.cursors_.end_time(kind), {}));
     if (request.begin >= request.end) return end_scan(kind);
   } else if (kind == ScanTask::Kind::kDotLog) {
@@ -129,7 +158,8 @@ void GarbageCollector::process_page(const ScanTask& task, const ReadResult& resu
   state_.cursors_.advance(task.kind, result);
   switch (task.kind) {
     case ScanTask::Kind::kDue:
-      start_sweeps(result);
+    case ScanTask::Kind::kExpired:
+      start_sweeps(task.kind, result);
       break;
     case ScanTask::Kind::kResults:
       expire_results(result);
@@ -157,7 +187,7 @@ void GarbageCollector::process_page(const ScanTask& task, const ReadResult& resu
 }
 
 // The name of a queue row consists of the due time, big-endian, and the name of the entry.
-void GarbageCollector::start_sweeps(const ReadResult& result) {
+void GarbageCollector::start_sweeps(ScanTask::Kind kind, const ReadResult& result) {
   for (const Record& row : result.records) {
     const std::string_view name = std::string_view(row.key).substr(kTablePrefixBytes);
     EntryName entry;
@@ -174,8 +204,8 @@ void GarbageCollector::start_sweeps(const ReadResult& result) {
   // Entries newer than the stable time cannot be deleted yet, so a fast scan would not help.
   const std::string_view last =
       std::string_view(result.records.back().key).substr(kTablePrefixBytes);
-  if (last < gc_queue_name(vnode.stable_time.local, {}))
-    state_.cursors_.mark_backlog(ScanTask::Kind::kDue);
+  if (kind == ScanTask::Kind::kExpired || last < gc_queue_name(vnode.stable_time.local, {}))
+    state_.cursors_.mark_backlog(kind);
 }
 
 void GarbageCollector::expire_results(const ReadResult& result) {

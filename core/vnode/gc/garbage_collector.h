@@ -31,8 +31,9 @@ class GarbageState {
  private:
   friend class GarbageCollector;
   ScanCursorTable cursors_;
+  Hlc expired_begin_;  // the due time at which the next kExpired scan begins
   ParkedTasks<ScanTask> scans_;
-  VORDB_FIELDS(GarbageState, cursors_, scans_)
+  VORDB_FIELDS(GarbageState, cursors_, expired_begin_, scans_)
 };
 
 class GarbageCollector : Component {
@@ -42,6 +43,10 @@ class GarbageCollector : Component {
 
   // Begins scanning a table, unless a scan of this kind is in progress.
   void begin_scan(ScanTask::Kind kind);
+  // Begins freeing the values that have expired since the last call, if the stable time is blocked.
+  void begin_expired_scan();
+  // Records which peers are offline. Called every sync interval.
+  void record_offline_peers();
   // Begins deleting the replication log records that all other owners have acknowledged.
   void begin_log_trim();
   // Reads the next page of each scan.
@@ -64,7 +69,7 @@ class GarbageCollector : Component {
   void process_page(const ScanTask& task, const ReadResult& result);
   std::optional<crdt::Dot> next_trim_target();
   void end_scan(ScanTask::Kind kind);
-  void start_sweeps(const ReadResult& result);
+  void start_sweeps(ScanTask::Kind kind, const ReadResult& result);
   void start_strips(const std::vector<std::string>& names);
   void expire_results(const ReadResult& result);
   void trim_log(const crdt::Dot& last, const ReadResult& result);

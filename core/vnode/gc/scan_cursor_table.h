@@ -25,6 +25,7 @@ struct ScanTask {
     kResults,     // stored results of idempotent requests
     kDotLog,      // replication log records that all owners have
     kUnstripped,  // entries that still store a causal context
+    kExpired,     // the due entries after the stable time, once each, to free their values (D26)
   } kind = Kind::kDue;
   crdt::Dot last = {};  // for kDotLog: the last dot of the range being trimmed
   VORDB_FIELDS(ScanTask, kind, last)
@@ -33,9 +34,10 @@ struct ScanTask {
 class ScanCursorTable {
  public:
   using Kind = ScanTask::Kind;
-  static constexpr Kind kKinds[] = {Kind::kDue, Kind::kResults, Kind::kDotLog, Kind::kUnstripped};
+  static constexpr Kind kKinds[] = {Kind::kDue, Kind::kResults, Kind::kDotLog, Kind::kUnstripped,
+                                    Kind::kExpired};
 
-  // Begins a scan, unless one of this kind is in progress. A kDue scan covers only entries that are
+  // Begins a scan, unless one of this kind is in progress. A scan of due entries covers only those
   // due before `end_time`. Without this fixed end, it would never finish under constant load.
   void begin(Kind kind, Hlc end_time = {});
   Hlc end_time(Kind kind) const { return cursors_.at(kind).end_time; }

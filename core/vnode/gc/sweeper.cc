@@ -16,6 +16,21 @@ namespace {
 // The row of a key with a header is named after the header's summary entry.
 bool names_header(const SweepTask& sweep) { return sweep.subkey == crdt::kSummarySubkey; }
 
+// Smaller values take less space than the tombstone and the log records that would replace them.
+constexpr size_t kMinDiscardedBytes = 256;
+
+// The writes of a Redis key's loaded entries that hold a value or a member.
+std::vector<const crdt::LiveDot*> data_of(const KeyState& state) {
+  std::vector<const crdt::LiveDot*> data;
+  for (const KeyEntry& e : state.entries) {
+    if (e.subkey == crdt::kSummarySubkey || e.subkey == crdt::kExpirySubkey) continue;
+    for (const crdt::LiveDot& live : e.entry->live) {
+      if (!live.payload.is_tombstone) data.push_back(&live);
+    }
+  }
+  return data;
+}
+
 }  // namespace
 
 TaskStatus Sweeper::sweep(KeyTask& task, ReadResult* read_result) {
@@ -54,8 +69,11 @@ void Sweeper::plan(KeyTask& task, const Bucket* bucket) {
 void Sweeper::plan_header(KeyTask& task, const types::DataType& type) {
   const SweepTask& sweep = std::get<SweepTask>(task.action);
   const bool purges = may_purge(sweep.due_time, vnode.time.tick(turn.env.clock.now()));
-  KeyLoader(*this).plan(
-      task, purges ? type.plan_purge(sweep.resume_after_subkey) : type.plan_replace({}));
+  const bool is_early = vnode.log.has_rows() || is_stable_time_blocked();
+  types::LoadPlan plan =
+      purges || is_early ? type.plan_purge(sweep.resume_after_subkey) : type.plan_replace({});
+  if (is_early) plan.selection->purge_time = Hlc::from_ms(sweep.due_time.ms() + 1);
+  KeyLoader(*this).plan(task, std::move(plan));
   if (vnode.is_sole_owner()) {
     task.load.is_log_checked = true;
   } else if (!sweep.resume_after_subkey && sweep.due_time < vnode.stable_time.local) {
@@ -76,13 +94,28 @@ void Sweeper::drop_entry(KeyTask& task, const types::DataType& type) {
   const crdt::Entry& entry = *task.load.state.find(sweep.subkey);
   const types::Stability stability{vnode.stable_time.local, vnode.stable_time.global,
                                    has_unsealed_gaps()};
-  if (!type.can_drop(entry, stability) || turn.env.buggify(VnodeFaultPoint::kKeepObsoleteEntry))
-    return vnode.stable_time.request(sweep.due_time);
+  if (!type.can_drop(entry, stability) || turn.env.buggify(VnodeFaultPoint::kKeepObsoleteEntry)) {
+    vnode.stable_time.request(sweep.due_time);
+    return discard_expired_value(task, type);
+  }
   crdt::Entry rest;
   rest.context = entry.context;
   ChangeWriter(*this).store(task, type,
                             type.replace(task.load.state, {{sweep.subkey, std::move(rest)}}));
   ++turn.metrics.keys_purged;
+}
+
+// D26. Nothing can renew a register's value, and a merge prefers the tombstone of the same dot.
+void Sweeper::discard_expired_value(KeyTask& task, const types::DataType& type) {
+  const crdt::Entry* entry = task.load.state.find(crdt::kRegisterSubkey);
+  if (!entry || entry->live.back().payload.value.size() < kMinDiscardedBytes ||
+      !is_stable_time_blocked())
+    return;
+  crdt::Entry rest = *entry;
+  rest.live.back().payload.value = std::string();
+  rest.live.back().payload.is_tombstone = true;
+  ChangeWriter(*this).store(
+      task, type, type.replace(task.load.state, {{crdt::kRegisterSubkey, std::move(rest)}}));
 }
 
 // The expiration time is removed only once it is stable and every owner has the removals, because
@@ -124,7 +157,12 @@ void Sweeper::sweep_header(KeyTask& task, const types::DataType& type) {
   if (!sweep.resume_after_subkey && due_time != sweep.due_time)
     return move_queue_row(task, due_time);
   vnode.stable_time.request(Hlc::from_ms(sweep.due_time.ms() + 1));
-  if (task.load.redis->selection.scan == MemberScan::kPurge && vnode.roles.is_owner) {
+  Selection& selection = task.load.redis->selection;
+  if (selection.purge_time != Hlc{} && !may_purge_early(task)) {
+    selection.purge_time = {};
+    if (!may_purge(sweep.due_time, vnode.time.last())) selection.scan = MemberScan::kNone;
+  }
+  if (selection.scan == MemberScan::kPurge && vnode.roles.is_owner) {
     const uint64_t last_counter = vnode.clock.highest_of(vnode.self);
     if (auto resume_after = purge_page(task, type, vnode.time.tick(turn.env.clock.now()))) {
       // Each page is a task of its own, so that clients can use the key in between.
@@ -181,6 +219,38 @@ bool Sweeper::may_purge(Hlc due_time, Hlc now) const {
   return vnode.roles.is_owner && due_time.ms() + delay_ms <= now.ms() &&
          turn.env.disk.free_space() != FreeSpace::kCritical &&
          !turn.env.buggify(VnodeFaultPoint::kDelayPurge);
+}
+
+// A peer can extend the TTL of data only if it has received that data before it expired. Of the
+// owners that have the data, the first one purges it.
+bool Sweeper::may_purge_early(const KeyTask& task) const {
+  const Hlc due_time = std::get<SweepTask>(task.action).due_time;
+  const std::vector<const crdt::LiveDot*> data = data_of(task.load.state);
+  size_t bytes = 0;
+  Hlc created{Hlc::kMaxWord};
+  for (const crdt::LiveDot* live : data) {
+    bytes += live->payload.value.size();
+    const bool is_string = live->payload.instance == Hlc{};
+    created = std::min(created, is_string ? live->payload.hlc : live->payload.instance);
+  }
+  if (bytes < kMinDiscardedBytes) return false;
+  const std::vector<NodeNumber>& owners = vnode.roles.all_owners;
+  const auto own_position = std::ranges::find(owners, vnode.self.node);
+  bool is_lacked = false;
+  for (const NodeNumber peer : vnode.roles.peers) {
+    const PeerView* view = vnode.peers.find(peer);
+    if (view && std::ranges::any_of(data, [&](auto* live) { return view->covers(live->dot); })) {
+      const PeerView* covered = vnode.peers.find_covered(peer);
+      if (!covered || covered->hlc <= due_time || std::ranges::find(owners, peer) < own_position)
+        return false;
+      continue;
+    }
+    const auto offline = vnode.offline_since.find(peer);
+    const bool was_offline = offline != vnode.offline_since.end() && offline->second < created;
+    if (!was_offline && !(view && view->hlc > due_time)) return false;
+    is_lacked = true;
+  }
+  return is_lacked;
 }
 
 // R6. No logged dot names the key, so every owner has announced its header. This owner also has all

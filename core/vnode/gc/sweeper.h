@@ -35,6 +35,7 @@ class Sweeper : Component {
   // Has the load set `has_log_record` if a logged mutation has changed the data of the key.
   void search_log(KeyTask& task, std::vector<KeyRange> index_ranges);
   void drop_entry(KeyTask& task, const types::DataType& type);
+  void discard_expired_value(KeyTask& task, const types::DataType& type);
   TaskStatus purge_collection(KeyTask& task, const Bucket& bucket);
   void sweep_header(KeyTask& task, const types::DataType& type);
   // Commits and replicates one step of a purge, and returns Edit::resume_after.
@@ -45,6 +46,9 @@ class Sweeper : Component {
   // Whether this owner may purge data that became collectable at `due_time`. Each owner waits for a
   // different delay, so that usually only the first one purges a key.
   bool may_purge(Hlc due_time, Hlc now) const;
+  // Whether this owner purges the loaded data of an expired Redis key without waiting for the peers
+  // that lack it (D26).
+  bool may_purge_early(const KeyTask& task) const;
   // Whether no write that the header of the task's key supersedes can still arrive.
   bool may_drop_header(const KeyTask& task) const;
   // Whether the vnode lacks a mutation from a replica ID that is no longer in use, and the owners

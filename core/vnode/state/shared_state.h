@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -69,7 +70,8 @@ struct SharedState {
 
   // The progress of the other owners.
   PeerViewTable peers;
-  StableTime stable_time;  // all mutations up to this time are merged
+  std::map<NodeNumber, Hlc> offline_since;  // the peers that no message reaches
+  StableTime stable_time;                   // all mutations up to this time are merged
 
   // Work in progress.
   UncommittedWrites uncommitted;
@@ -150,8 +152,8 @@ struct SharedState {
   void add_to(Fingerprint& fingerprint) const;
   void check_invariants() const;
   VORDB_FIELDS(SharedState, id, self, roles, clock, status, time, unstripped_entries, log,
-               journaled, lifecycle, durable, peers, stable_time, uncommitted, tasks, needs_scrub,
-               watched_entries)
+               journaled, lifecycle, durable, peers, offline_since, stable_time, uncommitted, tasks,
+               needs_scrub, watched_entries)
 };
 
 }  // namespace vordb::vnode

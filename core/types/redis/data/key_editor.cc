@@ -248,6 +248,17 @@ void KeyWriter::purge_entry(const KeyEntry& e, const KeyView& stable,
   editor_.put(e.subkey, std::move(kept));
 }
 
+void KeyWriter::purge_header(const KeyView& key) {
+  for (size_t i = state().entries.size(); i-- > 0;) {
+    const KeyEntry e = state().entries[i];
+    if (e.subkey == crdt::kStringSubkey) {
+      if (!key.has_string_value()) remove(e);
+    } else if (is_header(e.subkey) && is_subtotal(e.subkey)) {
+      purge_entry(e, key, /*is_hidden_by_other_type=*/false);
+    }
+  }
+}
+
 // The purge is replicated with its reasons: the string, the expiry entry and, in a type conflict,
 // one entry of the type that has won. Otherwise they could be lost with this owner's disk, and the
 // other owners would have removed data for no reason.

@@ -99,6 +99,9 @@ class KeyWriter {
   // that are hidden in `now` because a concurrent write gave the key another type.
   void purge(const KeyView& now, const KeyView& stable, std::string_view begin,
              std::string_view end);
+  // Removes the string and its subtotals if they are obsolete in `key`. A purge leaves a string
+  // that has expired on its own to each owner (R6).
+  void purge_header(const KeyView& key);
 
  private:
   Hlc instance_for(const KeyView& key) const { return key.exists() ? key.instance() : hlc_; }
