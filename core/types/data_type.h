@@ -103,6 +103,11 @@ struct WriteContext {
   bool is_sole_owner;                              // no other node stores the key
   uint64_t seed;                                   // LoadPlan::seed
 
+  // Set if another owner may be extending the TTL of a Redis key that has expired here. Expiration
+  // times before this one are certain (R9).
+  std::optional<Hlc> certain_expiry_time = {};
+  bool is_purged = false;  // Edit::needs_purge of an earlier attempt has been carried out
+
   // ---- for Redis scripts
   Clock* clock = nullptr;
   ScriptCost script_cost = {};  // that of the previous attempts

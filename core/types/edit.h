@@ -64,6 +64,8 @@ struct Edit {
   std::vector<std::string> unconfirmed_subkeys;  // see KeyMutationReply
   // Set if a script needs more entries. Nothing is stored, and the step must be planned again.
   Box<ScriptProgress> next_run;
+  // Set if the key's expired members must be purged first. Nothing is stored.
+  bool needs_purge = false;
 };
 
 // Returns the entry at `subkey`, or an empty entry if it is absent.

@@ -252,6 +252,8 @@ class RedisType final : public DataType {
     KeyWriter writer(editor, clock, dot, hlc, are_predecessors_sealed);
     const bool has_tombstone = uses_tombstone(program, key, context.is_sole_owner);
     if (has_tombstone) writer.delete_with_tombstones();
+    if (context.certain_expiry_time)
+      writer.limit_cutoff(*context.certain_expiry_time, /*may_purge=*/!context.is_purged);
     Edit edit;
     if (context.resume_after) {
       writer.remove_key();
@@ -261,7 +263,8 @@ class RedisType final : public DataType {
           program.has(redis::Command::kScript)
               ? run_with_scripts(program, mutation, key, context, writer, edit)
               : program.run(key.state, &writer, {hlc.ms(), mutation.is_resp3, context.seed});
-      if (edit.next_run || edit.error) return edit;
+      edit.needs_purge = writer.needs_purge() && !edit.next_run;
+      if (edit.next_run || edit.error || edit.needs_purge) return edit;
       // Other commands were already split by the size of their arguments.
       const bool may_exceed_dot =
           program.has(redis::Command::kScript) ||

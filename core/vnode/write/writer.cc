@@ -52,10 +52,11 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
   const types::LoadedKey key = KeyLoader::loaded_key(task);
   const auto has_applied = [&](const crdt::CausalPast& past) { return vnode.has_applied(past); };
   // Rejection by the data type: the loaded entries are insufficient.
-  if (auto error = type.check(mutation, key,
-                              {.is_first_step = !mutate.resume_after_subkey,
-                               .is_sole_owner = vnode.is_sole_owner(),
-                               .has_applied = has_applied})) {
+  if (auto error = mutate.is_purging ? std::nullopt
+                                     : type.check(mutation, key,
+                                                  {.is_first_step = !mutate.resume_after_subkey,
+                                                   .is_sole_owner = vnode.is_sole_owner(),
+                                                   .has_applied = has_applied})) {
     KeyLoader::discard(task);  // the load may be incomplete, so the next task must not reuse it
     return reject(mutate, *std::move(error));
   }
@@ -90,6 +91,8 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
                                  .has_earlier_edits = !mutate.dots.empty(),
                                  .is_sole_owner = vnode.is_sole_owner(),
                                  .seed = task.load.seed,
+                                 .certain_expiry_time = certain_expiry_time(mutation),
+                                 .is_purged = mutate.is_purged,
                                  .clock = &turn.env.clock,
                                  .script_cost = mutate.script ? mutate.script->cost : ScriptCost{},
                                  .allows_blind_writes = vnode.allows_blind_writes(),
@@ -98,9 +101,10 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
     open_group().expanded_bytes += edit.expanded_bytes;
     turn.background_limits.expansions.charge(edit.expanded_bytes, turn.env.clock.monotonic_us());
   }
-  if (edit.error || edit.next_run) {
+  if (edit.error || edit.next_run || edit.needs_purge) {
     KeyLoader::discard(task);  // the next task must not reuse entries with uncommitted changes
     if (edit.error) return reject(mutate, *std::move(edit.error));
+    if (edit.needs_purge) return purge_expired_key(task, type, hlc);
     // A script has needed more entries, and runs again with them.
     mutate.script = std::move(edit.next_run);
     return write(task, {});
@@ -233,14 +237,17 @@ void Writer::plan(KeyTask& task, const Bucket* bucket) {
     task.load = {.is_deferred = true};
     return;
   }
-  loader.plan(
-      task, mutate.is_purging
-                ? type.plan_purge(mutate.resume_after_subkey)
-                : type.plan_write(mutation, {.bucket = *bucket,
-                                             .resume_after = mutate.resume_after_subkey,
-                                             .allows_blind_writes = vnode.allows_blind_writes(),
-                                             .random = turn.env.random,
-                                             .script = mutate.script ? &*mutate.script : nullptr}));
+  types::LoadPlan plan =
+      mutate.is_purging
+          ? type.plan_purge(mutate.resume_after_subkey)
+          : type.plan_write(mutation, {.bucket = *bucket,
+                                       .resume_after = mutate.resume_after_subkey,
+                                       .allows_blind_writes = vnode.allows_blind_writes(),
+                                       .random = turn.env.random,
+                                       .script = mutate.script ? &*mutate.script : nullptr});
+  if (mutate.is_purging && plan.selection)
+    plan.selection->purge_time = Hlc::from_ms(vnode.time.last().ms() + 1);
+  loader.plan(task, std::move(plan));
   if (!mutation.request_token.empty()) task.load.request_token = mutation.request_token;
   // Searches the replication log for purges of the key, and sets `has_log_record` if it finds one.
   if (bucket->has_expiry_entries() && vnode.log.has_purges() && !vnode.is_sole_owner()) {
@@ -294,6 +301,17 @@ bool Writer::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
 }
 
 // ---- large and expired keys
+
+// A home that reaches all owners has executed every renewal itself, unless there are other sites.
+std::optional<Hlc> Writer::certain_expiry_time(const KeyMutation& mutation) const {
+  if (!is_redis(mutation.operation)) return std::nullopt;
+  const bool is_fallback =
+      mutation.home_role != HomeRole::kNone && mutation.home_role != HomeRole::kHome;
+  if (!is_fallback && !vnode.roles.has_remote_peers() && turn.suspected_peers.empty() &&
+      turn.offline_peers.empty())
+    return std::nullopt;
+  return vnode.stable_time.local;
+}
 
 // Removes one page of an expired key's entries before the key is written again. The expiration time
 // is kept until the write renews it; otherwise an element that arrives late would never expire.

@@ -58,6 +58,8 @@ class Writer : Component {
                        const crdt::Entry* expired_meta) const;
 
   // ---- large and expired keys
+  // Returns WriteContext::certain_expiry_time.
+  std::optional<Hlc> certain_expiry_time(const KeyMutation& mutation) const;
   TaskStatus purge_expired_key(KeyTask& task, const types::DataType& type, Hlc hlc);
   bool follows_purge(const KeyTask& task, const types::Edit& edit) const;
   TaskStatus wait_for_commit(KeyTask& task);

@@ -94,11 +94,30 @@ void KeyWriter::replace_with_tombstone() {
   replace(crdt::kStringSubkey, std::move(payload));
 }
 
+// A cutoff hides whole instances, including the writes of an owner on which the key has not
+// expired.
+Hlc KeyWriter::prepare_cutoff(const KeyView& key) {
+  // A purge of more members would delay the command for too long.
+  constexpr uint64_t kMaxPurgedMembers = 50'000;
+  const Hlc full = key.next_cutoff();
+  const Hlc certain =
+      cutoff_time_ ? KeyView::at_stable_time(state(), *cutoff_time_).next_cutoff() : full;
+  if (full <= certain) return full;
+  uint64_t members = 0;
+  for (const Summary::Row& row : key.summary().rows) {
+    if (certain <= row.instance && row.instance < full) members += row.members;
+  }
+  if (members != 0 && (!may_purge_ || members > kMaxPurgedMembers)) return full;
+  needs_purge_ |= members != 0;
+  purge_header(key);
+  return certain;
+}
+
 void KeyWriter::set_expiry(const KeyView& key, uint64_t expires_at_ms) {
   crdt::Payload payload;
   payload.hlc = hlc_;
   payload.expires_at_ms = clamp_expiry_to_now(expires_at_ms);
-  payload.instance = key.next_cutoff();  // keeps obsolete instances from being revived
+  payload.instance = prepare_cutoff(key);  // keeps obsolete instances from being revived
   replace(crdt::kExpirySubkey, std::move(payload));
   // Another owner may still hold an expired string that this one has dropped. The new expiry
   // would revive it there.

@@ -80,6 +80,14 @@ class KeyWriter {
   // effect now. set_expiry() changes only the expiration time, as EXPIRE and PERSIST do.
   void set_string(std::string_view value, uint64_t expires_at_ms);
   void set_expiry(const KeyView& key, uint64_t expires_at_ms);
+  // Makes set_expiry() hide only the instances that are obsolete at `stable_time`, and remove the
+  // entries that it sees of other expired ones (R9). It cannot load their members: with
+  // `may_purge`, needs_purge() then tells the caller to purge them and to start again.
+  void limit_cutoff(Hlc stable_time, bool may_purge) {
+    cutoff_time_ = stable_time;
+    may_purge_ = may_purge;
+  }
+  bool needs_purge() const { return needs_purge_; }
   // `member` is a member_subkey(). `value` is empty for a set element.
   void set_member(const KeyView& key, std::string_view member, std::string_view value);
   void remove_member(std::string_view member);
@@ -105,6 +113,7 @@ class KeyWriter {
 
  private:
   Hlc instance_for(const KeyView& key) const { return key.exists() ? key.instance() : hlc_; }
+  Hlc prepare_cutoff(const KeyView& key);
   void delete_expiry();
   uint64_t clamp_expiry_to_now(uint64_t time_ms) const;
   // Returns an empty entry that supersedes all writes in the current entry at `subkey`.
@@ -123,6 +132,9 @@ class KeyWriter {
   const bool are_predecessors_sealed_;
   bool has_removed_key_ = false;
   bool uses_tombstones_ = false;
+  std::optional<Hlc> cutoff_time_;
+  bool may_purge_ = false;
+  bool needs_purge_ = false;
 };
 
 }  // namespace vordb::redis
