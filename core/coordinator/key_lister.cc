@@ -213,8 +213,8 @@ void KeyLister::merge_replica_reply(KeyListReply&& reply) {
     part.responders.push_back(node);
     add_other_sites(listing, reply.unsynced_owners, turn);
     add_keys(part, std::move(reply));
-  } else if (reply.error->code == ErrorCode::kBucketNotFound && node == turn.node) {
-    // This node's own configuration lacks the bucket, so no other reply can help.
+  } else if (reply.error->code == ErrorCode::kBucketNotFound) {
+    // The bucket has been deleted, so no other reply can help.
     return end_listing(part.listing, ClientReply::from_error(*std::move(reply.error)));
   } else if (!has_node(part.failed_nodes, node)) {
     part.failed_nodes.push_back(node);
@@ -331,6 +331,11 @@ void KeyLister::collect_parts(OpId op) {
 void KeyLister::end_listing(OpId op, ClientReply reply) {
   ListingState& listing = *state_of(op).listing;
   for (const OpId part : listing.parts) shared.requests.take(part);
+  // A Redis client's scan overlaps a flush, and ends with it. A backup must report that instead.
+  if (reply.kind == ClientReply::Kind::kError && reply.error.code == ErrorCode::kBucketNotFound &&
+      is_redis(state_of(op).operation) &&
+      (!listing.wants_all_replicas || listing.needs_quorum_only))
+    reply = {};
   if (reply.kind != ClientReply::Kind::kError) {
     reply.kind = ClientReply::Kind::kKeys;
     reply.items = std::move(listing.keys);

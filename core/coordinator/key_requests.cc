@@ -150,7 +150,10 @@ void KeyRequests::mutate(AdmittedRequest&& request, const Bucket& bucket) {
   mutation.elements = std::move(request.elements);
   mutation.amount = request.amount;
   mutation.is_resp3 = request.is_resp3;
-  if (needs_home(request)) mutation.home_role = HomeRole::kHome;
+  if (needs_home(request)) {
+    mutation.home_role = HomeRole::kHome;
+    pending.database = bucket.config.name;
+  }
   mutation.expires_at_ms = request.expires_at_ms;
   if (!request.request_token.empty())
     mutation.request_token = scoped_request_token(request, bucket.id);

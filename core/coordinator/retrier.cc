@@ -165,7 +165,16 @@ void Retrier::apply_configuration(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
   const BucketId bucket = quorum.mutation ? quorum.mutation->bucket : quorum.read.bucket;
-  if (bucket != 0 && !turn.configuration.bucket(bucket)) return fail_bucket_dropped(op);
+  if (bucket != 0 && !turn.configuration.bucket(bucket)) {
+    if (!pending.current_database(turn.configuration)) return fail_bucket_dropped(op);
+    // A Redis write overlaps a flush. If it has a result, it took effect just before the flush.
+    // Otherwise it moves to the new bucket, unless the old one executes it.
+    if (quorum.stage == Stage::kCollecting ||
+        (quorum.stage == Stage::kWritingBack && !quorum.is_checking_removal()))
+      return finish(op, std::move(quorum.reply));
+    if (quorum.stage != Stage::kMutating && !pending.awaits_bytes)
+      return Writer(*this).restart_after_flush(op);
+  }
   const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement, turn.site.id);
   if (sets == quorum.sets) return;
   if (sets.partition_version == quorum.sets.partition_version) {
@@ -216,7 +225,7 @@ void Retrier::fail_bucket_dropped(OpId op) {
   if (mutates(pending.operation) && pending.quorum->may_be_applied()) {
     return fail(op, ClientError{ErrorCode::kUnavailable, Outcome::kUnknown,
                                 is_redis(pending.operation)
-                                    ? "the database was flushed or deleted during the command"
+                                    ? "the database was deleted during the command"
                                     : "the bucket was deleted while the request was in flight",
                                 ""});
   }

@@ -5,6 +5,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/sort_unique.h"
+#include "core/cluster/config/ring.h"
 #include "core/coordinator/node_context.h"
 #include "core/coordinator/reader.h"
 #include "core/coordinator/redis_reader.h"
@@ -194,9 +195,7 @@ void Writer::send_mutation(OpId op) {
   }
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
-  if (!turn.configuration.bucket(quorum.mutation->bucket)) {
-    return fail(op, bucket_deleted());
-  }
+  if (!turn.configuration.bucket(quorum.mutation->bucket)) return restart_after_flush(op);
   if (const uint64_t bytes = quorum.mutation->value.size(); bytes > max_unreserved_bytes(turn))
     shared.transfers.response_sizes().record(quorum.read, bytes, max_unreserved_bytes(turn));
   VORDB_ASSERT(!quorum.may_be_applied(), "a mutation must be executed at most once (C13)");
@@ -221,6 +220,22 @@ void Writer::send_mutation(OpId op) {
   if (quorum.mutator != turn.node && turn.env.buggify(CoordinatorFaultPoint::kDuplicateMutation))
     turn.outbox.push_back(to_owner(quorum.mutator, *quorum.mutation, turn));
   turn.outbox.push_back(to_owner(quorum.mutator, *quorum.mutation, turn));
+}
+
+// A flush replaces the bucket with an empty one of the same name and another ID.
+void Writer::restart_after_flush(OpId op) {
+  RequestState& pending = state_of(op);
+  const Bucket* bucket = pending.current_database(turn.configuration);
+  if (!bucket) return fail(op, bucket_deleted());
+  KeyMutation mutation = std::move(*pending.quorum->mutation);
+  mutation.bucket = pending.quorum_bucket = bucket->id;
+  mutation.key_hash = cluster::ring_hash(bucket->id, mutation.key);
+  mutation.placement = pending.placement =
+      placement_of(*bucket, mutation.key, mutation.key_hash, turn.configuration);
+  mutation.causal_context = nullptr;
+  pending.quorum = plan_mutation(std::move(mutation), *bucket, bucket->config.write_quorum,
+                                 /*read_first=*/is_strict(*bucket), turn);
+  begin_mutation(renew_id(op));
 }
 
 void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
@@ -249,6 +264,9 @@ void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
   quorum.reply.context = std::move(reply.context);
   quorum.reply.value = std::move(reply.result);
   quorum.dot = reply.dot;
+  // The write has taken effect just before a flush, so nothing is left to replicate.
+  if (!pending->database.empty() && !turn.configuration.bucket(quorum.mutation->bucket))
+    return finish(op, std::move(quorum.reply));
   if (node != turn.node) NodeContextTracker(*this).observe_mutation(*pending);
   if (!reply.has_version_changed && !quorum.ignore_acks)
     quorum.mutation_holders |= quorum.sets.bit(node);
@@ -275,9 +293,10 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
   // An attempt in the last quarter of the timeout would probably end with an unknown outcome.
   const bool is_late = turn.env.clock.monotonic_us() + timeout_us(pending.operation, turn) / 4 >=
                        pending.deadline_us;
-  if (error.outcome != Outcome::kRejected || !can_try_other_owner(error.code) || is_late) {
-    return fail(op, std::move(error));
-  }
+  // After a flush, any effect is gone with the bucket, and the next attempt uses the new one.
+  const bool is_flushed = error.code == ErrorCode::kBucketNotFound && !pending.database.empty();
+  const bool can_retry = error.outcome == Outcome::kRejected && can_try_other_owner(error.code);
+  if (!(can_retry || is_flushed) || is_late) return fail(op, std::move(error));
   quorum.error = std::move(error);
   quorum.stage = Stage::kWaiting;
   if (quorum.home.is_required()) {
@@ -307,6 +326,7 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
     // returned the mutation, as it does for a Redis command and when a read must come first (D19).
     const Bucket* bucket =
         reply.mutation ? turn.configuration.bucket(reply.mutation->bucket) : nullptr;
+    if (reply.mutation && !bucket) bucket = pending.current_database(turn.configuration);
     if (bucket) {
       pending.quorum =
           plan_mutation(std::move(*reply.mutation), *bucket, /*w=*/1, /*read_first=*/false, turn);

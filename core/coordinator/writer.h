@@ -31,6 +31,8 @@ class Writer : Component {
   // Copies to W owners the entries that the reply depends on but the mutation did not change, and
   // completes the request.
   void write_back_unmodified(OpId op);
+  // Starts a mutation whose bucket is gone again in the bucket that has replaced it, or fails it.
+  void restart_after_flush(OpId op);
 
  private:
   NodeNumber choose_mutator(RequestState& pending) const;

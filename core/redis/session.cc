@@ -269,7 +269,7 @@ void Session::finish_reply(const std::string& bucket, ClientReply* reply) {
   if (reply->kind != ClientReply::Kind::kError) return;
   if (reply->error.code == ErrorCode::kBucketNotFound && database_number(bucket) >= 0) {
     reply->error = {ErrorCode::kUnavailable, Outcome::kRejected,
-                    "the database was flushed during the command", "retry"};
+                    "the database was deleted during the command", "retry"};
   }
   reply->value = encode_error(error_text(reply->error, reply->operation));
 }

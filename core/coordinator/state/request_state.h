@@ -245,6 +245,7 @@ struct RequestState {
   uint64_t now_ms = 0;             // reads: the time at which expiry is evaluated
   uint64_t partition_version = 0;  // the version of the owner sets that the request was sent with
   BucketId quorum_bucket = 0;      // the bucket whose quorum applies; 0: the request has its own
+  std::string database;            // the bucket's name, for a Redis write, which outlasts a flush
   RequestTimer timer;
   Box<QuorumState> quorum;
   Box<ListingState> listing;
@@ -258,6 +259,11 @@ struct RequestState {
     quorum->w = std::max(quorum->w, bucket->config.write_quorum);
     quorum->responses_needed = std::max({quorum->responses_needed, bucket->config.read_quorum,
                                          quorum->is_strict ? quorum->w : uint8_t{1}});
+  }
+  // The Redis bucket that now has the name `database`, or null.
+  const Bucket* current_database(const Configuration& configuration) const {
+    const Bucket* bucket = configuration.bucket(std::string_view(database));
+    return bucket && bucket->is_redis() ? bucket : nullptr;
   }
   bool has_single_entry() const {
     return types::data_type(type).layout() == types::Layout::kSingleEntry;
@@ -280,7 +286,7 @@ struct RequestState {
   }
   VORDB_FIELDS(RequestState, client, locks, operation, type, placement, is_uncontended, is_exempt,
                awaits_bytes, reserved_bytes, transfer_bytes, transfer_start_us, deadline_us, now_ms,
-               partition_version, quorum_bucket, timer, quorum, listing, part)
+               partition_version, quorum_bucket, database, timer, quorum, listing, part)
 };
 
 }  // namespace vordb::coordinator

@@ -70,6 +70,11 @@ struct Component {
   ClientError read_error() const {
     return vnode.is_corrupt() ? corrupt_partition() : read_failed();
   }
+  // The error for a request on a bucket that the configuration lacks.
+  ClientError missing_bucket_error(BucketId bucket) const {
+    if (!turn.configuration.is_future_bucket(bucket)) return bucket_deleted();
+    return rejected(ErrorCode::kUnavailable, "the bucket is not known to this node yet", "retry");
+  }
   // Decodes an entry. On corruption, returns null, updates `status` and calls check_corruption().
   SharedEntry decode(const Record& record, absl::Status* status);
   // If `status` is DataLoss, marks the vnode as corrupt and logs that once.

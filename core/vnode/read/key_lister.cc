@@ -73,7 +73,7 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
   const types::DataType& type = type_of(bucket);
   for (;;) {
     if (vnode.is_corrupt() || !bucket) {
-      reply.error = bucket ? corrupt_partition() : bucket_deleted();
+      reply.error = bucket ? corrupt_partition() : missing_bucket_error(task.list.bucket);
       break;
     }
     reply.more = task.list.limit == 0;

@@ -242,7 +242,9 @@ void DeltaSender::begin_push(KeyPush push) {
 
 void DeltaSender::finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok) {
   const AckWaiter waiter{push.op, push.from, push.shard, push.partition_version, vnode.self.node};
+  // The entries of a dropped bucket are erased without a mutation, and would look lost (D24).
   if (!ok || vnode.is_corrupt() || causal_delta.keys().empty() ||
+      !turn.configuration.bucket(causal_delta.keys().front().bucket) ||
       push.partition_version != vnode.roles.partition_version) {
     return AckSender(*this, state_).send_ack(waiter, /*is_rejected=*/true);
   }

@@ -259,9 +259,7 @@ void Writer::plan(KeyTask& task, const Bucket* bucket) {
 std::optional<ClientError> Writer::execution_error(const KeyTask& task, const Bucket* bucket) {
   const MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& mutation = mutate.mutation;
-  if (!bucket && turn.configuration.is_future_bucket(task.bucket))
-    return rejected(ErrorCode::kUnavailable, "the bucket is not known to this node yet", "retry");
-  if (!bucket) return bucket_deleted();
+  if (!bucket) return missing_bucket_error(task.bucket);
   if (vnode.is_corrupt()) return corrupt_partition();
   if (!task.load.status.ok()) return read_failed();
   if (has_timed_out(mutate)) {
@@ -433,8 +431,10 @@ TaskStatus Writer::reject(const MutateTask& mutate, ClientError error) {
     error.outcome = Outcome::kUnknown;
   const KeyMutation& mutation = mutate.mutation;
   KeyMutationReply reply{mutation.op, std::move(error)};
-  // A local coordinator gets a Redis command back, to wait for the home or to fall back (H3).
-  if (mutation.home_role != HomeRole::kNone && mutation.from == 0 && !vnode.is_sole_owner())
+  // A local coordinator gets a Redis command back, to wait for the home or to fall back (H3), or to
+  // repeat it after a flush.
+  if (mutation.home_role != HomeRole::kNone && mutation.from == 0 &&
+      !(vnode.is_sole_owner() && turn.configuration.bucket(mutation.bucket)))
     reply.mutation = Box<KeyMutation>(KeyMutation(mutation));
   reply_to(mutation, std::move(reply));
   return TaskStatus::kFinished;
