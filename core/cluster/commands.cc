@@ -25,6 +25,7 @@ namespace {
 constexpr size_t kMaxGuardedChanges = 16;
 // Leaves time for the proposal within the timeout of an operator's request.
 constexpr uint64_t kMaxGuardWaitUs = 9'000'000;
+constexpr uint64_t kFlushWaitUs = 2'000'000;
 
 const ClientError kNotAMember{ErrorCode::kNotReady, Outcome::kRejected,
                               "the node is not in a cluster yet", ""};
@@ -239,10 +240,8 @@ std::optional<ClientError> check_unopened_database(const BucketChange& change, c
   if (!database || change.kind == BucketChange::Kind::kDelete ||
       change.config == database->config || !has_single_acceptor(ctx.config()))
     return std::nullopt;
-  const bool changes_settings = change.config.replication_n != 0;
   for (const Member& m : ctx.config().members) {
     if (!ctx.node.is_peer(m) || health.is_available(m.node)) continue;
-    if (!changes_settings && ctx.liveness.has_majority(ctx)) continue;
     return ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                        m.node_id + " is unreachable, and may be using this database",
                        "retry when both members are running"};
@@ -292,9 +291,7 @@ void execute_command(const ClusterChange& change, Context& ctx) {
   submit_request(std::move(operation), operator_of(change), ctx);
 }
 
-}  // namespace
-
-void Commands::receive(BucketChange change, Context& ctx) {
+void submit_bucket_change(BucketChange change, Context& ctx) {
   ConfigOperation operation;
   operation.kind = change.kind == BucketChange::Kind::kCreate ? ConfigOperation::Kind::kCreateBucket
                    : change.kind == BucketChange::Kind::kFlush
@@ -307,6 +304,46 @@ void Commands::receive(BucketChange change, Context& ctx) {
   requester.waits_for_members = change.config.type == BucketType::kRedis;
   operation.bucket = std::move(change.config);
   submit_request(std::move(operation), requester, ctx);
+}
+
+}  // namespace
+
+void Commands::receive(BucketChange change, Context& ctx) {
+  if (change.kind != BucketChange::Kind::kFlush || check_membership(ctx))
+    return submit_bucket_change(std::move(change), ctx);
+  ctx.liveness.request_heartbeats(ctx);
+  flushes_.push_back({std::move(change), ctx.now_us()});
+  run_flushes(ctx);
+}
+
+// A member that does not learn of a flush keeps acknowledging writes to the bucket that it deletes.
+void Commands::run_flushes(Context& ctx) {
+  const FailureDetector& detector = ctx.liveness.detector();
+  for (PendingFlush& flush : std::exchange(flushes_, {})) {
+    const uint64_t waited_us = ctx.now_us() - flush.since_us;
+    std::vector<NodeNumber> available = {ctx.self()}, live = {ctx.self()};
+    for (const Member& m : ctx.config().members) {
+      if (!ctx.node.is_peer(m) || !detector.peer_health().is_available(m.node)) continue;
+      available.push_back(m.node);
+      if (detector.silence_us(m.node, ctx.now_us()) <= waited_us) live.push_back(m.node);
+    }
+    std::string missing = member_names(ctx.config(), available, false);
+    const bool is_awaited = missing.empty() && waited_us < kFlushWaitUs;
+    if (missing.empty()) missing = member_names(ctx.config(), live, false);
+    if (missing.empty()) {
+      submit_bucket_change(std::move(flush.change), ctx);
+    } else if (is_awaited) {
+      flushes_.push_back(std::move(flush));
+    } else {
+      respond({Requester::Kind::kClient, flush.change.op, flush.change.shard},
+              ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
+                          "replacing the database would delete the later writes of these "
+                          "members, which do not respond: " +
+                              missing,
+                          "start or remove them, or empty the database with FLUSHDB"},
+              ctx);
+    }
+  }
 }
 
 void Commands::receive(ClusterChange change, Context& ctx) {

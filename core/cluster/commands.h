@@ -20,10 +20,12 @@ namespace vordb::cluster {
 
 class Commands {
  public:
-  static void receive(BucketChange change, Context& ctx);
+  void receive(BucketChange change, Context& ctx);
   void receive(ClusterChange change, Context& ctx);
   // Executes or rejects the guarded commands that need not wait any longer.
   void run_guards(Context& ctx);
+  // Submits the flushes for which every member has responded, and rejects the overdue ones (C41).
+  void run_flushes(Context& ctx);
 
   ForcedRecovery& forced_recovery() { return forced_recovery_; }
 
@@ -36,9 +38,16 @@ class Commands {
     VORDB_FIELDS(GuardedChange, change, since_us)
   };
 
+  struct PendingFlush {
+    BucketChange change;
+    uint64_t since_us = 0;
+    VORDB_FIELDS(PendingFlush, change, since_us)
+  };
+
   std::vector<GuardedChange> guarded_changes_;
+  std::vector<PendingFlush> flushes_;
   ForcedRecovery forced_recovery_;
-  VORDB_FIELDS(Commands, guarded_changes_, forced_recovery_)
+  VORDB_FIELDS(Commands, guarded_changes_, flushes_, forced_recovery_)
 };
 
 }  // namespace vordb::cluster

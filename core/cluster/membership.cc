@@ -51,6 +51,7 @@ void Membership::tick(Turn& turn) {
   if (!is_waiting_to_serve(ctx.service())) clock_check_.update(ctx);
   config_log_.tick(ctx);
   commands_.run_guards(ctx);
+  commands_.run_flushes(ctx);
   commands_.forced_recovery().tick(maintenance_.shard_reports(), ctx);
   maintenance_.tick(ctx);
   config_log_.make_progress(ctx);
@@ -69,7 +70,7 @@ void Membership::send_heartbeats(Context& ctx) {
 
 void Membership::step(BucketChange change, Turn& turn) {
   Context ctx = context(turn);
-  Commands::receive(std::move(change), ctx);
+  commands_.receive(std::move(change), ctx);
 }
 
 void Membership::step(ClusterChange change, Turn& turn) {
@@ -150,6 +151,7 @@ void Membership::step(const IncomingMessage& incoming, Turn& turn) {
   if (body.has_heartbeat()) {
     handshakes_.record_heartbeat(from, body.heartbeat(), ctx);
     liveness_.receive_heartbeat(from, body.heartbeat(), ctx);
+    commands_.run_flushes(ctx);
   } else if (body.has_moves()) {
     maintenance_.receive_move_report(from, body.moves(), ctx);
   } else {

@@ -56,7 +56,9 @@ uint64_t cursor_position(std::string_view cursor, uint32_t ring_size) {
 
 // Lists up to about `count` keys from `position` on. The keys of one position are never split. The
 // page may be empty although it is not the last one, if many keys have expired.
-Task list_page(Job& job, uint64_t position, uint64_t count, KeyPage* page) {
+// An empty `database` means the selected one.
+Task list_page(Job& job, uint64_t position, uint64_t count, KeyPage* page,
+               std::string_view database = {}) {
   *page = {};
   const SessionHost& host = job.session.host;
   // Without a configuration, the request is sent so that it fails.
@@ -68,6 +70,7 @@ Task list_page(Job& job, uint64_t position, uint64_t count, KeyPage* page) {
   uint32_t ring_size = 0;
   do {
     ClientRequest request = job.session.make_database_request(Operation::kRedisScan);
+    if (!database.empty()) request.bucket = database;
     request.after = std::move(reply.next);
     request.limit = uint32_t(std::min(count, kMaxListedKeys - 1) + 1);
     co_await job.send(std::move(request), &reply);
@@ -106,6 +109,26 @@ Task keep_of_type(Job& job, std::string_view type, KeyPage* page) {
     return page->error.empty();
   };
   co_await job.send_all(all.size(), make, take);
+}
+
+// Deletes the keys one by one, which spares the writes of unreachable members (C41).
+Task delete_keys(Job& job, std::string_view database, std::string* error) {
+  KeyPage page;
+  const auto make = [&](size_t i) {
+    ClientRequest request = job.request({"del", page.keys[i]});
+    request.bucket = database;
+    return request;
+  };
+  const auto take = [&](size_t, ClientReply& reply) {
+    if (error->empty() && is_error(reply.value)) *error = reply.value;
+    return error->empty();
+  };
+  do {
+    co_await list_page(job, page.next, kFullScanPage, &page, database);
+    // A node without a majority can neither list nor write a database that was never opened (H9).
+    if (job.session.host.configuration().bucket(database)) *error = page.error;
+    co_await job.send_all(page.keys.size(), make, take);
+  } while (error->empty() && page.next != 0);
 }
 
 }  // namespace
@@ -193,11 +216,19 @@ Task flush(Job& job, Arguments args) {
     request.bucket = names[i];
     return request;
   };
-  const auto take = [&](size_t, ClientReply& reply) {
-    if (error.empty()) error = reply.value;
+  std::vector<size_t> rejected;
+  const auto take = [&](size_t i, ClientReply& reply) {
+    if (reply.kind == ClientReply::Kind::kError && reply.error.code == ErrorCode::kUnavailable &&
+        reply.error.outcome == Outcome::kRejected) {
+      rejected.push_back(i);
+    } else if (error.empty()) {
+      error = reply.value;
+    }
     return true;
   };
   co_await job.send_all(names.size(), make, take);
+  for (size_t i = 0; i < rejected.size() && error.empty(); ++i)
+    co_await delete_keys(job, names[rejected[i]], &error);
   error.empty() ? job.out().ok() : job.out().raw(error);
 }
 

@@ -209,55 +209,29 @@ void LoadTarget::check_buckets(const std::vector<BucketLoad>& loads, const std::
                        "Free some disk space.");
 }
 
-// Keys that have not arrived from another site would not be listed, and would appear later.
-void LoadTarget::check_other_sites(const std::vector<BucketLoad>& loads,
-                                   const pb::BucketConfig& probed) {
-  const auto emptied = std::ranges::find_if(loads, [&](const BucketLoad& load) {
-    return options_.replace && retained_bucket(load.config) && !is_redis(load.config);
-  });
-  if (emptied == loads.end()) return;
-  const pb::Response page = client_.list_keys(probed, "", 1);
-  if (page.missing_replicas().empty()) return;
-  throw CommandError(kCliRejected, "UNAVAILABLE",
-                     fmt::format("deleting the keys of the bucket {} needs every member, but these "
-                                 "members do not respond, or their writes are overdue: {}",
-                                 emptied->config.name(), fmt::join(page.missing_replicas(), ", ")),
-                     "Start or replace them, and wait until `vordb-cli check` shows no lag. "
-                     "Nothing has been deleted.");
-}
-
-void LoadTarget::check_replicas(const std::vector<BucketLoad>& loads) {
+// The old keys of a missing member would return with it, or its later writes would be deleted.
+void LoadTarget::check_replicas() {
   const pb::BucketConfig* probed = nullptr;
   for (const auto& [name, bucket] : existing_) {
     if (has_permission(Permission::kRead, name) &&
         (!probed || bucket.replication_n() > probed->replication_n()))
       probed = &bucket;
   }
-  const int64_t members = client_.initial_buckets().member_count();
   if (!probed) return;
-  const std::set<std::string> missing =
-      members == 1 ? std::set<std::string>() : client_.unreachable_members(*probed);
-  const int64_t missing_count = std::ssize(missing);
-  if (missing.empty()) return check_other_sites(loads, *probed);
-  const auto fail = [&](const std::string& need) {
-    throw CommandError(
-        kCliRejected, "UNAVAILABLE",
-        fmt::format("{}, but these members do not respond: {}", need, fmt::join(missing, ", ")),
-        "Start or replace them. Nothing has been deleted.");
-  };
-  if (2 * missing_count >= members) fail("replacing data needs a majority of the members");
-  for (const BucketLoad& load : loads) {
-    const pb::BucketConfig& bucket = effective_config(load.config);
-    const int64_t quorum = std::max({bucket.write_quorum(), bucket.read_quorum(), int64_t{1}});
-    if (replica_count(bucket, members) - missing_count < quorum)
-      fail(fmt::format("the bucket {} needs {} replicas of every key", bucket.name(), quorum));
+  std::set<std::string> missing;
+  if (client_.initial_buckets().member_count() > 1) missing = client_.unreachable_members(*probed);
+  // A listing also names the members of other sites whose writes have not arrived.
+  if (missing.empty()) {
+    const pb::Response page = client_.list_keys(*probed, "", 1);
+    missing.insert(page.missing_replicas().begin(), page.missing_replicas().end());
   }
-  // Keys that only a missing member has would not be listed, and would return with that member.
-  for (const BucketLoad& load : loads) {
-    const std::string& name = load.config.name();
-    if (options_.replace && retained_bucket(load.config) && !is_redis(load.config))
-      fail(fmt::format("deleting the keys of the bucket {} needs every member", name));
-  }
+  if (missing.empty()) return;
+  throw CommandError(kCliRejected, "UNAVAILABLE",
+                     fmt::format("replacing data needs every member, but these members do not "
+                                 "respond, or their writes are overdue: {}",
+                                 fmt::join(missing, ", ")),
+                     "Start or replace them, and wait until `vordb-cli check` shows no lag. "
+                     "Nothing has been deleted.");
 }
 
 // The space of deleted data is reclaimed only later, so it does not count.
@@ -302,7 +276,7 @@ void LoadTarget::confirm_replacement(const std::vector<BucketLoad>& loads,
   for (const std::string& user : replaced_users)
     losses.push_back("the secrets and grants of the user " + user);
   if (losses.empty()) return;
-  check_replicas(loads);
+  check_replicas();
   check_space(loads);
   require_confirmation(
       cli_, options_.yes,

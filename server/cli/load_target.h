@@ -71,9 +71,8 @@ class LoadTarget {
   bool has_permission(Permission permission, const std::string& bucket) const;
   void check_permissions(const pb::BucketConfig& bucket) const;
   std::string check_bucket(const pb::BucketConfig& bucket);
-  void check_other_sites(const std::vector<BucketLoad>& loads, const pb::BucketConfig& probed);
   void extend_ttl(const BucketLoad& load);
-  void check_replicas(const std::vector<BucketLoad>& loads);
+  void check_replicas();
   void check_space(const std::vector<BucketLoad>& loads);
   bool is_empty(const pb::BucketConfig& bucket);
   void delete_keys(const pb::BucketConfig& bucket);

@@ -421,7 +421,7 @@ class TransferTest(RedisTest):
             self.assertEqual(process.wait(60), 3)
             self.assertEqual(client.call("KEYS", "*"), [b"old"])
 
-    def test_import_replaces_the_keys_that_only_a_stopped_member_has(self):
+    def test_import_replaces_a_database_only_while_every_member_is_running(self):
         port = self.start_redis()
         self.connect(port).call("SADD", "s", "new")
         *others, last = nodes = self.start_cluster(3)
@@ -438,10 +438,12 @@ class TransferTest(RedisTest):
         for node in others:
             node.wait_until_ready()
         settings = others[0].cli("bucket", "list")
-        others[0].cli("import-redis", f"redis://127.0.0.1:{port}", "--replace", "--yes")
+        command = ["import-redis", f"redis://127.0.0.1:{port}", "--replace", "--yes"]
+        self.assertIn("needs every member", others[0].cli(*command, status=3))
         last.start()
         last.wait_until_ready()
         last.cli("check", "--wait")
+        others[0].cli(*command)
         self.assertEqual(last.cli("bucket", "list"), settings)
         for client in [self.connect(node.redis_port) for node in nodes]:
             wait_until("only the imported key exists", lambda: contents(client) == {b"s": (b"set", {b"new"}, -1)},

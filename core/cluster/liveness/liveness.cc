@@ -61,6 +61,13 @@ void Liveness::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat
              .offline_nodes = {heartbeat.offline().begin(), heartbeat.offline().end()},
              .epoch_in_use = heartbeat.epoch_in_use(),
              .is_known = true});
+  if (heartbeat.wants_reply() && !has_no_vnodes(ctx.service())) send_heartbeat(from, ctx);
+}
+
+void Liveness::request_heartbeats(Context& ctx) const {
+  for (const Member& m : ctx.config().members) {
+    if (ctx.node.is_peer(m)) send_heartbeat(m.node, ctx, /*wants_reply=*/true);
+  }
 }
 
 void Liveness::send_heartbeats(Context& ctx) {
@@ -76,9 +83,10 @@ void Liveness::send_heartbeats(Context& ctx) {
   }
 }
 
-void Liveness::send_heartbeat(NodeNumber to, Context& ctx) const {
+void Liveness::send_heartbeat(NodeNumber to, Context& ctx, bool wants_reply) const {
   pb::ClusterMessage body;
   *body.mutable_heartbeat() = make_heartbeat(to, ctx);
+  body.mutable_heartbeat()->set_wants_reply(wants_reply);
   ctx.send(to, std::move(body));
 }
 

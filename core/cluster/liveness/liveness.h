@@ -41,6 +41,8 @@ class Liveness {
   }
   void schedule_heartbeats_now() { detector_.schedule_heartbeats_now(); }
   void send_heartbeats(Context& ctx);
+  // Asks all members for a heartbeat at once.
+  void request_heartbeats(Context& ctx) const;
   pb::Heartbeat make_heartbeat(NodeNumber to, const Context& ctx) const;
   // Takes a permit to send or request a configuration update. Each member has one per interval.
   bool try_acquire_update_permit(NodeNumber to, const Context& ctx);
@@ -66,7 +68,7 @@ class Liveness {
   const FailureDetector& detector() const { return detector_; }
 
  private:
-  void send_heartbeat(NodeNumber to, Context& ctx) const;
+  void send_heartbeat(NodeNumber to, Context& ctx, bool wants_reply = false) const;
 
   FailureDetector detector_;
   HealthReport health_;
