@@ -61,6 +61,11 @@ void ClusterHarness::on_violation(size_t node, std::string_view constraint) {
   rejections_[node].last = constraint;
 }
 
+void ClusterHarness::report_link(size_t node, size_t peer, bool is_open) {
+  const LinkChanged link{address_of_node(peer), is_open, at(peer).peers.start_id};
+  shard(node).on_message({{ActorKind::kMembership, 0, {}}, link}, env(node));
+}
+
 void ClusterHarness::drop_data_from(size_t node) {
   drop_filter = [from = number(node)](const pb::PeerMessage& message) {
     const bool data = message.has_delta() || message.has_gossip() || message.has_push() ||

@@ -53,6 +53,8 @@ class ClusterHarness : public TestCluster {
 
   // From now on, drops all data-carrying messages from this node.
   void drop_data_from(size_t node);
+  // Reports to `node` that its connection to `peer` has been closed or opened.
+  void report_link(size_t node, size_t peer, bool is_open);
   // Injects a message as if it had arrived from the network. Returns false if it addresses a shard
   // that the node does not have.
   bool inject(size_t node, const pb::PeerMessage& message) {

@@ -6,108 +6,11 @@
 
 #include "core/cluster/config/configuration.h"
 #include "proto/peer.pb.h"
-#include "sim/histories/cluster_harness.h"
+#include "sim/histories/sites_harness_test.h"
 
 namespace vordb::sim::site_test {
 
-namespace {
-
-using Kind = ClusterChange::Kind;
-constexpr int kKeys = 32;  // enough for every partition
-
-ClientRequest make_request(Operation operation, const std::string& key,
-                           const std::string& bucket = "") {
-  ClientRequest request;
-  request.operation = operation;
-  request.bucket = bucket;
-  request.key = key;
-  if (operation == Operation::kPut) request.value = "value";
-  return request;
-}
-
-bool carries_data(const pb::PeerMessage& m) {
-  return m.has_delta() || m.has_gossip() || m.has_push() || m.has_snapshot_part();
-}
-
-struct Sites : ClusterHarness {
-  // Each character is a node, and the name of its site.
-  explicit Sites(const std::string& layout) {
-    for (const char site : layout) add(site);
-    run_for(20'000);
-  }
-  void add(char site) {
-    sites += site;
-    options.site = std::string(1, site);
-    add_node();
-    run_for(2'000);
-  }
-
-  void cut_wan() {
-    link_filter = [this](size_t from, size_t to, const pb::PeerMessage&) {
-      return sites[from] != sites[to];
-    };
-  }
-  void drop_wan_data() {
-    link_filter = [this](size_t from, size_t to, const pb::PeerMessage& m) {
-      return sites[from] != sites[to] && carries_data(m);
-    };
-  }
-  void heal() {
-    link_filter = nullptr;
-    run_for(20'000);
-  }
-
-  ClientReply run(size_t node, ClientRequest request) {
-    const ClientId client = submit(node, std::move(request));
-    for (settle(); !reply(client);) run_for(kTickMs);
-    return *reply(client);
-  }
-  bool succeeds(size_t node, ClientRequest request) {
-    return run(node, std::move(request)).kind != ClientReply::Kind::kError;
-  }
-  void create_bucket(const BucketConfig& config) {
-    ClientRequest request = make_request(Operation::kCreateBucket, "");
-    request.config = config;
-    REQUIRE(succeeds(0, request));
-    run_for(15'000);
-  }
-  // Runs the operation on kKeys keys, and counts the replies of this kind.
-  int count(size_t node, Operation operation, ClientReply::Kind kind,
-            const std::string& bucket = "") {
-    int found = 0;
-    for (int key = 0; key < kKeys; ++key)
-      found += run(node, make_request(operation, std::to_string(key), bucket)).kind == kind;
-    return found;
-  }
-  void write_keys(size_t node, const std::string& bucket = "") {
-    REQUIRE(count(node, Operation::kPut, ClientReply::Kind::kOk, bucket) == kKeys);
-  }
-  int present_keys(size_t node, const std::string& bucket = "") {
-    return count(node, Operation::kGet, ClientReply::Kind::kValue, bucket);
-  }
-
-  // Returns the message of the error, or an empty string.
-  std::string change(size_t node, ClusterChange request) {
-    request.request = ++last_request;
-    for (change_cluster(node, request); !change_replies.contains(last_request);) run_for(kTickMs);
-    return change_replies[last_request] ? change_replies[last_request]->message : "";
-  }
-  std::string force(size_t node, const std::string& site, bool accept_loss = true) {
-    return change(node, {.kind = Kind::kForce, .accept_loss = accept_loss, .site = site});
-  }
-  void destroy(char site) {
-    for (size_t node = 0; node < nodes(); ++node) {
-      if (sites[node] == site) stop(node);
-    }
-    run_for(10'000);
-  }
-  const Configuration& configuration(size_t node) { return *shard(node).configuration(); }
-
-  std::string sites;
-  uint64_t last_request = 0;
-};
-
-}  // namespace
+using namespace sites_harness;  // NOLINT(google-build-using-namespace)
 
 TEST_CASE("S1: a tombstone stays until the older write of another site has arrived") {
   Sites c("ab");
@@ -344,6 +247,103 @@ TEST_CASE("S12: a site that returns with a wrong clock does not expire the keys 
   CHECK(c.run(0, make_request(Operation::kPut, "k")).timestamp_ms < c.now_ms() + 60'000);
 }
 
+TEST_CASE("S12: a new node does not adopt the time of a site whose clocks were ahead") {
+  Sites c("bbaaa");  // the nodes of b announce first
+  c.create_bucket({"short", BucketType::kLww, 1800, 3, 1, 1});
+  c.write_keys(2, "short");
+  c.cut_wan();
+  c.run_for(15'000);
+  for (const int64_t error_ms : {3'600'000, 0}) {
+    for (const size_t node : {0, 1}) c.set_clock_error(node, error_ms);
+    c.run_for(5'000);
+    c.write_keys(0);
+  }
+  c.heal();
+  CHECK(c.shard(0).stats(c.now_ms()).hlc_lead_ms > 3'000'000);
+  c.add('a');
+  c.run_for(30'000);
+  for (const size_t node : {2, 5}) {
+    CHECK(c.present_keys(node, "short") == kKeys);
+    CHECK(c.shard(node).stats(c.now_ms()).hlc_lead_ms < 1'000);
+  }
+}
+
+TEST_CASE("S12: a new site adopts the time of a cluster whose clocks were all ahead") {
+  Sites c("a");
+  c.set_clock_error(0, 3'600'000);
+  c.run_for(1'000);
+  c.write_keys(0);
+  c.set_clock_error(0, 0);
+  c.add('b');
+  c.run_for(30'000);
+  CHECK(c.present_keys(1) == kKeys);
+}
+
+TEST_CASE("R9: an isolated site removes only the data that it has seen expire") {
+  Sites c("ab");
+  c.create_database();
+  for (const char* command : {"HSET h old 1", "EXPIRE h 20", "INCR n", "EXPIRE n 20"})
+    c.redis(0, command);
+  c.run_for(1'000);
+  c.cut_wan();
+  for (const char* command : {"HSET h early 1", "EXPIRE h 100", "INCRBY n 10", "EXPIRE n 100"})
+    c.redis(0, command);
+  c.run_for(25'000);
+  for (const char* command : {"HSET h west 1", "EXPIRE h 100", "INCRBY n 100", "EXPIRE n 100"})
+    c.redis(1, command);
+  CHECK(c.redis(1, "HLEN h") == ":1\r\n");
+  CHECK(c.redis(1, "GET n") == "$3\r\n100\r\n");
+  c.run_for(1'000);
+  for (const char* command : {"HSET h late 1", "EXPIRE h 100", "INCRBY n 1000", "EXPIRE n 100"})
+    c.redis(0, command);
+  c.heal();
+  for (const size_t node : {0, 1}) {
+    CHECK(c.redis(node, "HMGET h old early west late") ==
+          "*4\r\n$-1\r\n$1\r\n1\r\n$1\r\n1\r\n$1\r\n1\r\n");
+    CHECK(c.redis(node, "GET n") == "$4\r\n1110\r\n");
+  }
+}
+
+TEST_CASE("C41: a database is not replaced while a site is away") {
+  Sites c("aab");
+  c.create_database();
+  const ClientRequest flush = make_request(Operation::kRedisFlush, "", "redis-0");
+  c.cut_wan();
+  SUBCASE("the failure has not been detected yet") { c.run_for(kTickMs); }
+  SUBCASE("it has") { c.run_for(10'000); }
+  CHECK(c.run(0, flush).error.message.ends_with("do not respond: n3"));
+  c.run_for(1'000);
+  c.redis(2, "SET k v");
+  c.heal();
+  CHECK(c.redis(0, "EXISTS k") == ":1\r\n");
+  CHECK(c.succeeds(0, flush));
+  CHECK(c.redis(2, "EXISTS k") == ":0\r\n");
+}
+
+TEST_CASE("C41: the commands that overlap a flush succeed") {
+  for (const auto& [layout, quorum] : {std::pair{"a", 1}, {"aaa", 1}, {"aaa", 2}}) {
+    Sites c(layout);
+    c.create_database(uint8_t(quorum));
+    // One node learns of the flush late, and is the coordinator or the home of some commands.
+    const size_t last = c.nodes() - 1;
+    c.link_filter = [&](size_t, size_t to, const pb::PeerMessage& m) {
+      return to == last && m.has_cluster_message() && !m.cluster_message().has_heartbeat();
+    };
+    std::vector<ClientId> clients = {
+        c.submit(0, make_request(Operation::kRedisFlush, "", "redis-0"))};
+    for (int round = 0; round < 10; ++round) {
+      for (size_t i = 0; i < kKeys; ++i) {
+        clients.push_back(
+            c.submit(i % c.nodes(), Sites::redis_request("INCR " + std::to_string(i)), i % 2));
+      }
+      clients.push_back(c.submit(last, make_request(Operation::kRedisScan, "", "redis-0")));
+      c.run_for(kTickMs);
+    }
+    c.heal();
+    for (const ClientId client : clients) CHECK(c.reply(client)->error.message == "");
+  }
+}
+
 TEST_CASE("F1: a forced recovery keeps the data of all survivors") {
   Sites c("aaabbb");
   c.create_bucket({"single", BucketType::kLww, 0, 1, 1, 1});
@@ -389,7 +389,7 @@ TEST_CASE("F2: an interrupted recovery can be repeated through any survivor") {
   }
 }
 
-TEST_CASE("F3: a survivor with only part of a snapshot starts that partition anew") {
+TEST_CASE("F3: a survivor with only part of a snapshot completes that partition") {
   Sites c("aaa");
   c.write_keys(0);
   c.run_for(10'000);

@@ -121,6 +121,40 @@ TEST_CASE("scrub: the only copy of a write is kept until an operator chooses a r
   CHECK(harness.vnode(1).features().scrub.unresolved_keys() == 0);
 }
 
+TEST_CASE("scrub: a repair that cannot be made is not reported") {
+  VnodeHarness harness(3);
+  fill(harness);
+  // The other owners have an entry whose dot no owner has merged.
+  const std::string key =
+      vordb::vnode::record_key(harness.vnode(1).id(), vordb::vnode::Table::kEntries,
+                               vordb::vnode::entry_name(kDefaultLww, "k3", ""));
+  vordb::crdt::Entry entry;
+  entry.live.push_back({{{9, 1, 1}, 1}, {.hlc = {1}, .value = "v"}});
+  for (const uint32_t node : {2u, 3u}) {
+    for (auto& [name, value] : harness.disk(node).records()) {
+      if (name.second == key) value = vordb::encode_entry(key, entry);
+    }
+  }
+  scrub(harness, 1, /*trusted_node=*/2);
+  CHECK_FALSE(is_verified(harness, 1));
+  CHECK(harness.vnode(1).features().scrub.unresolved_keys() == 1);
+}
+
+TEST_CASE("D24: a snapshot does not delete an entry that its sender has lost") {
+  VnodeHarness harness(2);
+  harness.quiesce();
+  harness.put(1, "lost", "v");
+  settle(harness, 2);
+  lose(harness, 1, "lost");
+  harness.options().max_reply_bytes = 100;  // too small for gossip
+  harness.add(1, "s", {std::string(200, 'a'), std::string(200, 'b')});
+  harness.run_until_idle(1);
+  harness.drop_packets();
+  harness.quiesce(4);
+  REQUIRE(harness.snapshots_received(2) == 1);
+  CHECK(harness.value(2, "lost") == "v");
+}
+
 TEST_CASE("scrub: two owners have no majority") {
   VnodeHarness harness(2);
   harness.quiesce();
