@@ -1,5 +1,5 @@
 // A vnode (virtual node) stores one node's replica of a partition. It applies mutations, serves
-// reads, replicates and collects garbage according to rules D1 to D22 of
+// reads, replicates and collects garbage according to rules D1 to D26 of
 // docs/internals/replication.md. Buckets with different replication factors use separate vnodes, so
 // a vnode is identified by a *placement*: a partition and a replication factor. The nodes that
 // store a placement are its *owners*. Each owner regularly sends the others an *announcement*,
