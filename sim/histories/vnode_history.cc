@@ -76,6 +76,11 @@ void VnodeHistory::step(bool allow_mutations) {
     harness_.packets.erase(harness_.packets.begin() + std::ptrdiff_t(lost));
     ++stats_.lost_packets;
   }
+  // No disk loses single records, so every removal has a mutation that explains it (D24).
+  for (NodeNumber node = 1; node <= kOwners; ++node) {
+    if (harness_.vnode(node).state().needs_scrub) error_ = "a valid repair was rejected";
+  }
+  if (!error_.empty()) return;
   const bool checks = action == HistoryAction::kSettle || action == HistoryAction::kFlush ||
                       action == HistoryAction::kPurge;
   if (!checks || profile_.loses_disks()) return;
