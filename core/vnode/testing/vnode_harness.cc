@@ -134,6 +134,7 @@ void VnodeHarness::collect_replies(Node& node) {
     if (auto* reply = std::get_if<KeyMutationReply>(&envelope.message)) {
       progress_reports += reply->is_in_progress;
       if (!reply->error) ack_timestamps_[reply->op] = reply->timestamp_ms;
+      last_mutation_reply = std::move(*reply);
     } else if (auto* ack = std::get_if<KeyAck>(&envelope.message)) {
       if (!ack->is_rejected) replica_acks_.insert({ack->op, node.number});
     } else if (auto* read = std::get_if<KeyReadReply>(&envelope.message)) {

@@ -79,6 +79,7 @@ class VnodeHarness {
   KeyState redis_entries(NodeNumber node, BucketId bucket);
   // The timestamp of the mutation's successful reply; 0 if it has not replied or has failed.
   uint64_t ack_timestamp(OpId op) const;
+  KeyMutationReply last_mutation_reply;
   uint32_t mutation_timeout_ms = 0;  // of later mutations that have none of their own; 0: none
   size_t progress_reports = 0;       // the number of replies that only reported progress
   // Whether the replica on `node` has acknowledged the mutation to the coordinator.

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "core/types/redis/commands/command_table.h"
+#include "core/types/redis/commands/glob.h"
 #include "core/types/redis/commands/resp.h"
 #include "core/types/redis/commands/text.h"
 #include "core/types/redis/data/key_editor.h"
@@ -34,6 +35,7 @@ struct RunContext {
   std::string_view page_begin = {};  // paginated reads: the subkey at which this page starts
   std::string_view page_end = {};    // the subkey at which the next page starts; empty: last page
   ScriptRunner* scripts = nullptr;   // required if a command is a script
+  GlobMatcher glob = {};             // the commands share its budget
 };
 
 // One invocation of a command on one key; the argument of the function that implements it.

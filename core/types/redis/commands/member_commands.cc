@@ -121,7 +121,7 @@ void scan(KeyCall& call) {
     const ScanOptions options = parse_scan_options(call.args.subspan(3), /*allows_type=*/false);
     if (!options.error.empty()) return call.out.error(options.error);
     members = call.key.members(position_begin(call.key.type(), uint32_t(*cursor)));
-    GlobMatcher glob;
+    GlobMatcher& glob = call.context.glob;
     std::erase_if(members, [&](std::string_view member) {
       return !glob.matches(options.pattern, name_of(member));
     });

@@ -12,6 +12,17 @@ namespace {
 
 // The total size of the versions of a string that one transaction may write, as with APPEND.
 constexpr size_t kMaxRewrittenBytes = 64 << 20;
+// A command such as HSCAN or SPOP visits all loaded members even if its reply is empty. An entry
+// counts as 2 bytes, plus its name if that is matched against a pattern. One page always fits.
+constexpr size_t kMaxScannedBytes = 8 << 20;
+
+size_t scanned_bytes(const Command& command, const KeyState& state) {
+  if (!lists_members(command)) return 0;
+  size_t bytes = 2 * state.entries.size();
+  if (command.needs != Needs::kPage) return bytes;
+  for (const KeyEntry& e : state.entries) bytes += e.subkey.size();
+  return bytes;
+}
 
 // Calls visit(name) for each member that the command names.
 template <typename Visit>
@@ -80,7 +91,9 @@ void add_scan(Selection& all, const Selection& next) {
       (is_first || (all.scan == MemberScan::kSample && all.begin == next.begin))) {
     all.scan = MemberScan::kSample;
     all.begin = next.begin;
-    all.limit = uint32_t(std::min<uint64_t>(uint64_t{all.limit} + next.limit, INT32_MAX));
+    // The samples share their slack, because each command visits all loaded members.
+    const uint64_t added = next.limit - (is_first ? 0 : kSampleSlack);
+    all.limit = uint32_t(std::min<uint64_t>(all.limit + added, INT32_MAX));
     return;
   }
   all.scan = next.scan == MemberScan::kDeletion ? MemberScan::kDeletion : MemberScan::kAllTypes;
@@ -265,25 +278,27 @@ std::optional<std::string> Program::run(const KeyState& state, KeyWriter* writer
   ReplyWriter out(&replies, context.is_resp3);
   CommandSequence sequence(state, writer);
   for (const Step& step : steps_) {
-    if (!sequence.run(*step.command, step.arguments, context, out)) return std::nullopt;
+    if (sequence.run(*step.command, step.arguments, context, out)) return std::nullopt;
   }
   return replies;
 }
 
-bool CommandSequence::run(const Command& command, Arguments arguments, RunContext& context,
-                          ReplyWriter& out) {
+const char* CommandSequence::run(const Command& command, Arguments arguments, RunContext& context,
+                                 ReplyWriter& out) {
   if (!std::exchange(is_first_, false) && writer_) {
     writer_->begin_next_command();
     // The editor retains every version, so equal addresses mean an unchanged entry.
     const crdt::Entry* string = state_.find(crdt::kStringSubkey);
     if (std::exchange(last_string_, string) != string && string && !string->live.empty())
       rewritten_bytes_ += string->live.back().payload.value.size();
-    if (rewritten_bytes_ > kMaxRewrittenBytes) return false;
+    if (rewritten_bytes_ > kMaxRewrittenBytes) return "64 MiB of rewritten strings";
   }
+  scanned_bytes_ += scanned_bytes(command, state_);
+  if (scanned_bytes_ > kMaxScannedBytes) return "8 MiB of scanned members";
   const KeyView key(state_, context.now_ms);
   KeyCall call{command, arguments, key, writer_, out, context};
   command.on_key(call);
-  return out.bytes() <= kMaxKeyReplyBytes;
+  return out.bytes() > kMaxKeyReplyBytes ? "14 MiB in a reply" : nullptr;
 }
 
 }  // namespace vordb::redis

@@ -66,9 +66,10 @@ class CommandSequence {
   // `writer` must edit `state`; it may be null if no command writes.
   CommandSequence(const KeyState& state, KeyWriter* writer) : state_(state), writer_(writer) {}
 
-  // Returns false if the output exceeds kMaxKeyReplyBytes, or the commands have rewritten too much
-  // data. The edits must then be discarded.
-  bool run(const Command& command, Arguments arguments, RunContext& context, ReplyWriter& out);
+  // Returns null, or else describes the limit that the commands have exceeded, such as "14 MiB in a
+  // reply". The edits must then be discarded.
+  const char* run(const Command& command, Arguments arguments, RunContext& context,
+                  ReplyWriter& out);
   // Call if the writer has just begun a command for another sequence.
   void restart() { is_first_ = true; }
 
@@ -77,6 +78,7 @@ class CommandSequence {
   KeyWriter* writer_;
   bool is_first_ = true;
   size_t rewritten_bytes_ = 0;
+  size_t scanned_bytes_ = 0;
   const crdt::Entry* last_string_ = nullptr;
 };
 

@@ -38,7 +38,7 @@ class ReplyEncoder {
     const int value = lua_gettop(lua_);
     const int type = lua_type(lua_, value);
     if (type == LUA_TSTRING) {
-      out_.bulk(check_string(lua_, value));
+      out_.bulk(reply_text());
     } else if (type == LUA_TNUMBER) {
       out_.integer(truncate_number(lua_tonumber(lua_, value)));
     } else if (type == LUA_TTABLE) {
@@ -51,11 +51,20 @@ class ReplyEncoder {
       out_.null();
     }
     lua_settop(lua_, value - 1);
-    if (out_.bytes() > kMaxKeyReplyBytes)
-      abort_script(lua_, script_limit_error("14 MiB in a reply"));
+    require_room(0);
   }
 
  private:
+  void require_room(size_t bytes) {
+    if (out_.bytes() + bytes > kMaxKeyReplyBytes)
+      abort_script(lua_, script_limit_error("14 MiB in a reply"));
+  }
+  // Returns the string at the top of the stack, which is about to be copied to the reply.
+  std::string_view reply_text() {
+    require_room(lua_objlen(lua_, -1));
+    return check_string(lua_, -1);
+  }
+
   bool has_field(int table, const char* name, int type) {
     if (push_raw_field(lua_, table, name) == type) return true;
     lua_pop(lua_, 1);
@@ -69,13 +78,13 @@ class ReplyEncoder {
 
   bool try_encode_scalar(int table) {
     if (has_field(table, "err", LUA_TSTRING)) {
-      out_.error(single_line(check_string(lua_, -1)));
+      out_.error(single_line(reply_text()));
     } else if (has_field(table, "ok", LUA_TSTRING)) {
-      out_.status(single_line(check_string(lua_, -1)));
+      out_.status(single_line(reply_text()));
     } else if (has_field(table, "double", LUA_TNUMBER)) {
       write_number(",", format_number(lua_tonumber(lua_, -1)));
     } else if (has_field(table, "big_number", LUA_TSTRING)) {
-      write_number("(", single_line(check_string(lua_, -1)));
+      write_number("(", single_line(reply_text()));
     } else {
       return false;
     }

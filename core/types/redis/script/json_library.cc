@@ -47,24 +47,23 @@ class JsonEncoder {
     luaL_error(lua_, "Cannot serialise %s: %s", luaL_typename(lua_, -1), reason);
   }
 
-  void append(std::string_view text) {
-    charge_memory(lua_, text.size());
-    out += text;
-  }
+  void append(std::string_view text) { append_charged(lua_, out, text); }
 
   void append_quoted(std::string_view text) {
     constexpr std::string_view kEscaped = "\"\\/\b\f\n\r\t", kLetters = "\"\\/bfnrt";
     charge(lua_, text.size() / 2);
     append("\"");
-    for (const char& c : text) {
-      if (const size_t known = kEscaped.find(c); known != std::string_view::npos) {
-        append(std::string{'\\', kLetters[known]});
-      } else if (uint8_t(c) < 0x20 || c == 0x7f) {
-        append("\\u00" + absl::BytesToHexString({&c, 1}));
-      } else {
-        append({&c, 1});
-      }
+    size_t copied = 0;
+    for (size_t i = 0; i < text.size(); ++i) {
+      const char c = text[i];
+      if (uint8_t(c) >= 0x20 && c != 0x7f && c != '"' && c != '\\' && c != '/') continue;
+      append(text.substr(copied, i - copied));
+      copied = i + 1;
+      const size_t known = kEscaped.find(c);
+      append(known != std::string_view::npos ? std::string{'\\', kLetters[known]}
+                                             : "\\u00" + absl::BytesToHexString({&c, 1}));
     }
+    append(text.substr(copied));
     append("\"");
   }
 
@@ -178,11 +177,27 @@ int json_encode(lua_State* lua) {
   return 1;
 }
 
+// The parser's error message would expand each line break before the error to eight bytes.
+std::string replace_line_breaks(std::string_view text) {
+  std::string json(text);
+  bool is_in_string = false;
+  for (size_t i = 0; i < json.size(); ++i) {
+    char& c = json[i];
+    if (c == '"') is_in_string = !is_in_string;
+    if (c == '\\') ++i;
+    if (!is_in_string && (c == '\n' || c == '\r' || c == '\t')) c = ' ';
+  }
+  return json;
+}
+
 int json_decode(lua_State* lua) {
   const std::string_view text = check_string(lua, 1);
   charge(lua, text.size());
+  // One token can be as long as the text. The parser copies it, and cannot be interrupted in it.
+  charge_memory(lua, 3 * text.size());
+  reserve_cpu(lua, text.size() / 50);
   JsonDecoder decoder(lua);
-  nlohmann::json::sax_parse(text, &decoder);
+  nlohmann::json::sax_parse(replace_line_breaks(text), &decoder);
   return 1;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "absl/strings/ascii.h"
 
@@ -11,6 +12,7 @@ namespace {
 
 constexpr size_t kMaxPatternItems = 10'000;
 constexpr size_t kMaxCaptures = 32;
+constexpr uint64_t kStepsPerCharge = 10'000;
 
 // Returns the bytes that match '%' followed by `letter`.
 const std::bitset<256>& escaped_class(char letter) {
@@ -149,29 +151,31 @@ LuaPattern::ByteSet LuaPattern::parse_set(std::string_view& rest) {
 }
 
 std::optional<LuaPattern::Span> LuaPattern::find(std::string_view text, size_t start,
-                                                 int64_t& steps) {
+                                                 Charge charge) {
   const size_t last = is_anchored_ ? start : text.size();
-  for (size_t begin = start; begin <= last && steps >= 0; ++begin) {
-    if (const std::optional<size_t> end = match_at(text, begin, steps)) return Span{begin, *end};
+  std::optional<Span> found;
+  for (size_t begin = start; begin <= last && !found; ++begin) {
+    if (const std::optional<size_t> end = match_at(text, begin, charge)) found = {begin, *end};
   }
-  return std::nullopt;
+  charge(std::exchange(uncharged_steps_, 0));
+  return found;
 }
 
 // A pattern has no alternatives, so a later attempt overwrites the captures of an abandoned one.
-std::optional<size_t> LuaPattern::match_at(std::string_view text, size_t position, int64_t& steps) {
+std::optional<size_t> LuaPattern::match_at(std::string_view text, size_t position, Charge charge) {
   choices_.clear();
-  for (size_t index = 0; --steps >= 0; ++index) {
+  for (size_t index = 0;; ++index) {
+    if (++uncharged_steps_ >= kStepsPerCharge) charge(std::exchange(uncharged_steps_, 0));
     if (index == items_.size()) return position;
-    if (advance(index, text, position, steps)) continue;
-    if (!backtrack(text)) break;
+    if (advance(index, text, position)) continue;
+    if (!backtrack(text)) return std::nullopt;
     index = choices_.back().item;
     position = choices_.back().end;
   }
-  return std::nullopt;
 }
 
 // Matches one item at `position`, and moves that past the match.
-bool LuaPattern::advance(size_t index, std::string_view text, size_t& position, int64_t& steps) {
+bool LuaPattern::advance(size_t index, std::string_view text, size_t& position) {
   const Item& item = items_[index];
   const size_t begin = position;
   const auto matches = [&](size_t at) { return at < text.size() && item.bytes[uint8_t(text[at])]; };
@@ -183,7 +187,7 @@ bool LuaPattern::advance(size_t index, std::string_view text, size_t& position, 
     case Kind::kLazy:
       if (item.kind == Kind::kOptional && matches(position)) ++position;
       while (item.kind == Kind::kGreedy && matches(position)) ++position;
-      steps -= int64_t(position - begin);
+      uncharged_steps_ += position - begin;
       choices_.push_back({index, begin, position});
       return true;
     case Kind::kOpen:
@@ -195,14 +199,14 @@ bool LuaPattern::advance(size_t index, std::string_view text, size_t& position, 
     case Kind::kBackReference: {
       const Span& capture = captures_[item.capture];
       const std::string_view expected = text.substr(capture.begin, capture.end - capture.begin);
-      steps -= int64_t(expected.size() / 8);
+      uncharged_steps_ += expected.size() / 8;
       position += expected.size();
       return !capture.is_position && text.substr(begin).starts_with(expected);
     }
     case Kind::kBalanced: {
       if (position == text.size() || text[position++] != item.opener) return false;
       size_t depth = 1;
-      for (; depth != 0 && position < text.size(); ++position, --steps)
+      for (; depth != 0 && position < text.size(); ++position, ++uncharged_steps_)
         depth = text[position] == item.closer ? depth - 1 : depth + (text[position] == item.opener);
       return depth == 0;
     }

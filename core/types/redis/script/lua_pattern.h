@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
+
 namespace vordb::redis {
 
 class LuaPattern {
@@ -26,9 +28,10 @@ class LuaPattern {
   const char* error() const { return error_; }
   bool is_anchored() const { return is_anchored_; }
 
-  // Returns the first match at or after `start`, which is at most the size of `text`. Subtracts the
-  // work from `steps`, and returns nullopt once that is negative.
-  std::optional<Span> find(std::string_view text, size_t start, int64_t& steps);
+  // Returns the first match at or after `start`, which is at most the size of `text`. Reports the
+  // work to `charge` at short intervals, which may end the search with an exception.
+  using Charge = absl::FunctionRef<void(uint64_t steps)>;
+  std::optional<Span> find(std::string_view text, size_t start, Charge charge);
   // The captures of the last match.
   const std::vector<Span>& captures() const { return captures_; }
 
@@ -64,12 +67,13 @@ class LuaPattern {
   ByteSet parse_class(std::string_view& rest);
   ByteSet parse_set(std::string_view& rest);
 
-  std::optional<size_t> match_at(std::string_view text, size_t position, int64_t& steps);
-  bool advance(size_t index, std::string_view text, size_t& position, int64_t& steps);
+  std::optional<size_t> match_at(std::string_view text, size_t position, Charge charge);
+  bool advance(size_t index, std::string_view text, size_t& position);
   bool backtrack(std::string_view text);
 
   const char* error_ = nullptr;
   bool is_anchored_ = false;
+  uint64_t uncharged_steps_ = 0;
   std::vector<Item> items_;
   std::vector<Span> captures_;
   std::vector<Choice> choices_;

@@ -10,7 +10,7 @@ namespace vordb::redis::lua {
 
 namespace {
 
-constexpr int64_t kStepsPerInstruction = 2;
+constexpr uint64_t kStepsPerInstruction = 2;
 
 // A pattern and the text that it is applied to.
 class Search {
@@ -24,11 +24,8 @@ class Search {
   // Finds the first match at or after `start`.
   bool find(size_t start) {
     if (start > text_.size()) return false;
-    const int64_t allowed =
-        int64_t(Sandbox::of(lua_).budget.remaining_instructions()) * kStepsPerInstruction;
-    int64_t steps = allowed;
-    const std::optional<LuaPattern::Span> found = pattern_.find(text_, start, steps);
-    charge(lua_, uint64_t((allowed - steps) / kStepsPerInstruction + 1));
+    const std::optional<LuaPattern::Span> found = pattern_.find(
+        text_, start, [&](uint64_t steps) { charge(lua_, steps / kStepsPerInstruction + 1); });
     match = found.value_or(match);
     return found.has_value();
   }
@@ -121,11 +118,6 @@ int string_gmatch(lua_State* lua) {
   lua_pushnumber(lua, 0);
   lua_pushcclosure(lua, next_match, 3);
   return 1;
-}
-
-void append_charged(lua_State* lua, std::string& out, std::string_view text) {
-  charge_memory(lua, text.size());
-  out += text;
 }
 
 // Expands %0 to %9 in argument 3 of gsub.

@@ -12,23 +12,32 @@ namespace {
 
 // Creating a state and opening its libraries takes about as long as this many instructions.
 constexpr uint64_t kStateInstructions = 3000;
-// An instruction takes at most linear time in the memory in use. The budget is checked before the
-// instructions could have processed this many bytes.
+// The budget is checked before the instructions could have copied this many bytes.
 constexpr uint64_t kBytesBetweenChecks = 64 << 20;
 constexpr uint64_t kMaxHookInterval = 1000;
+// The slowest passes over a string, such as a comparison of zero bytes, take about 10 ns per byte.
+constexpr uint64_t kStringBytesPerUs = 100;
 
 // Lua resizes a hash table within one instruction, which takes quadratic time if the keys were
-// chosen to collide. Such a table is recognized by the size of its allocation.
-bool is_oversized_table(size_t bytes) {
-  constexpr size_t kNodeBytes = 40, kMaxNodes = 1 << 16;
-  return bytes > kNodeBytes * kMaxNodes && bytes % kNodeBytes == 0 &&
-         std::has_single_bit(bytes / kNodeBytes);
+// chosen to collide. The limit still has room for the members of a key that a script lists.
+constexpr size_t kMaxTableNodes = 1 << 14;
+// The time to move 8,192 colliding keys, as the last doubling of a table does. More keys move at
+// once only if the size stays the same, and inserting them would have taken longer than this.
+constexpr uint64_t kMaxResizeUs = 160'000;
+
+// A hash table is recognized by the size of its allocation. Returns 0 for any other block.
+size_t table_nodes(size_t bytes) {
+  constexpr size_t kNodeBytes = 40;
+  return bytes % kNodeBytes == 0 && std::has_single_bit(bytes / kNodeBytes) ? bytes / kNodeBytes
+                                                                            : 0;
 }
 
-// Function calls are hooked too, because a library function such as table.sort() can call another
-// one many times without executing an instruction.
-void check_budget(lua_State* lua, lua_Debug* event) {
-  charge(lua, event->event == LUA_HOOKCOUNT ? uint64_t(lua_gethookcount(lua)) : 1);
+// One string can be passed thousands of times, and a function such as math.max() parses each.
+uint64_t argument_bytes(lua_State* lua) {
+  uint64_t bytes = 0;
+  for (int i = lua_gettop(lua); i > 0; --i)
+    bytes += lua_type(lua, i) == LUA_TSTRING ? lua_objlen(lua, i) : 0;
+  return bytes;
 }
 
 // pcall() and xpcall() raise the error again, so no more Lua code runs.
@@ -59,18 +68,38 @@ Sandbox& Sandbox::of(lua_State* lua) {
 void* Sandbox::allocate(void* sandbox, void* old, size_t old_size, size_t size) {
   if (size <= old_size) return size == 0 ? nullptr : old;
   Sandbox& self = *static_cast<Sandbox*>(sandbox);
-  if (old_size == 0 && is_oversized_table(size))
-    self.budget.abort(script_limit_error("65,536 keys in a table that is not an array"));
+  if (old_size == 0) self.charge_new_block(size);
   if (!self.budget.charge_memory(size)) return nullptr;
   void* const block = self.arena_.allocate(size, alignof(double));
   if (old_size != 0) std::memcpy(block, old, old_size);
-  if (self.budget.memory_bytes() * uint64_t(self.hook_interval_) > kBytesBetweenChecks)
+  if (self.bytes_per_instruction() * uint64_t(self.hook_interval_) > kBytesBetweenChecks)
     self.update_hook();
   return block;
 }
 
+void Sandbox::charge_new_block(size_t bytes) {
+  largest_block_ = std::max(largest_block_, bytes);
+  const size_t nodes = table_nodes(bytes);
+  if (nodes > kMaxTableNodes) {
+    budget.abort(script_limit_error("16,384 keys in a table that is not an array"));
+  } else if (nodes > kMaxTableNodes / 4) {
+    budget.reserve_cpu(kMaxResizeUs);
+  }
+}
+
+// Function calls are hooked too, because a library function such as table.sort() can call another
+// one many times without executing an instruction.
+void Sandbox::check_budget(lua_State* lua, lua_Debug* event) {
+  const bool is_call = event->event != LUA_HOOKCOUNT;
+  charge(lua, is_call ? 1 : uint64_t(lua_gethookcount(lua)));
+  const uint64_t bytes =
+      std::max<uint64_t>(of(lua).largest_block_, is_call ? argument_bytes(lua) : 0);
+  reserve_cpu(lua, bytes / kStringBytesPerUs);
+}
+
 void Sandbox::update_hook() {
-  const uint64_t interval = kBytesBetweenChecks / 2 / std::max<uint64_t>(budget.memory_bytes(), 1);
+  const uint64_t interval =
+      kBytesBetweenChecks / 2 / std::max<uint64_t>(bytes_per_instruction(), 1);
   hook_interval_ = int(std::clamp<uint64_t>(interval, 1, kMaxHookInterval));
   lua_sethook(lua_, check_budget, LUA_MASKCOUNT | LUA_MASKCALL, hook_interval_);
 }
@@ -96,7 +125,17 @@ void charge(lua_State* lua, uint64_t instructions) {
 }
 
 void charge_memory(lua_State* lua, uint64_t bytes) {
-  if (!Sandbox::of(lua).budget.charge_memory(bytes)) raise_abort(lua);
+  Sandbox::of(lua).budget.charge_memory(bytes);
+  charge(lua, 0);
+}
+
+void reserve_cpu(lua_State* lua, uint64_t worst_case_us) {
+  if (!Sandbox::of(lua).budget.reserve_cpu(worst_case_us)) raise_abort(lua);
+}
+
+void append_charged(lua_State* lua, std::string& out, std::string_view text) {
+  charge_memory(lua, text.size());
+  out += text;
 }
 
 void abort_script(lua_State* lua, std::string error) {

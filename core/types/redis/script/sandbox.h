@@ -33,16 +33,23 @@ class Sandbox {
 
  private:
   static void* allocate(void* sandbox, void* old, size_t old_size, size_t size);
+  static void check_budget(lua_State* lua, lua_Debug* event);
+  void charge_new_block(size_t bytes);
   void update_hook();
+  // An instruction takes at most as long as copying this many bytes.
+  uint64_t bytes_per_instruction() const { return budget.memory_bytes() + 16 * largest_block_; }
 
   std::pmr::monotonic_buffer_resource arena_{32 << 10};
   lua_State* lua_ = nullptr;
-  int hook_interval_ = 0;  // in instructions
+  int hook_interval_ = 0;     // in instructions
+  size_t largest_block_ = 0;  // bounds the length of every string
 };
 
 // Charges the budget. If the script is aborted, raises an error that the script cannot catch.
 void charge(lua_State* lua, uint64_t instructions);
 void charge_memory(lua_State* lua, uint64_t bytes);
+void reserve_cpu(lua_State* lua, uint64_t worst_case_us);
+void append_charged(lua_State* lua, std::string& out, std::string_view text);
 [[noreturn]] void abort_script(lua_State* lua, std::string error);
 
 // Pushes the compiled function and returns true, or pushes the error message. Rejects bytecode.

@@ -47,7 +47,9 @@ int raise_error(lua_State* lua, std::string_view text) {
 // Runs the command in the arguments and pushes its reply. Returns false if that is an error.
 bool push_command_reply(lua_State* lua) {
   ArgumentList command;
+  charge(lua, 200);
   for (int i = 1; i <= lua_gettop(lua); ++i) {
+    charge(lua, 20);
     if (lua_type(lua, i) == LUA_TNUMBER) {
       push_string(lua, format_number(lua_tonumber(lua, i)));
       lua_replace(lua, i);
@@ -68,7 +70,7 @@ bool push_command_reply(lua_State* lua) {
     library.exception = std::current_exception();
     Sandbox::of(lua).budget.abort("ERR internal error");
   }
-  charge(lua, 200 + 20 * command.size());
+  charge(lua, 0);
   std::string_view unread = reply;
   push_reply(lua, unread);
   return !is_error(reply);

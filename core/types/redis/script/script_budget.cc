@@ -25,6 +25,12 @@ bool ScriptBudget::charge_memory(uint64_t bytes) {
   return !is_aborted();
 }
 
+bool ScriptBudget::reserve_cpu(uint64_t worst_case_us) {
+  if (cost_.cpu_us + worst_case_us > kMaxScriptCpuUs)
+    abort(script_limit_error("250 ms of CPU time, including the worst case of its next step"));
+  return !is_aborted();
+}
+
 void ScriptBudget::abort(std::string error) {
   if (!is_aborted()) error_ = std::move(error);
 }

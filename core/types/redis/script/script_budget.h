@@ -21,10 +21,13 @@ class ScriptBudget {
   // `spent` is the cost of the request's earlier runs.
   ScriptBudget(Clock& clock, ScriptCost spent);
 
-  // Both return false if the script is aborted, by this call or an earlier one. charge() also
+  // These return false if the script is aborted, by this call or an earlier one. charge() also
   // checks the CPU time.
   bool charge(uint64_t instructions);
   bool charge_memory(uint64_t bytes);
+  // Call before a step that cannot be interrupted. Aborts the script unless `worst_case_us` of its
+  // CPU time were left at the last charge().
+  bool reserve_cpu(uint64_t worst_case_us);
   // Aborts the script, unless it already is. `error` is the Redis error, without the leading '-'.
   void abort(std::string error);
   // Lowers the limit to `instructions` from now.
@@ -32,7 +35,6 @@ class ScriptBudget {
 
   bool is_aborted() const { return !error_.empty(); }
   const std::string& error() const { return error_; }
-  uint64_t remaining_instructions() const { return is_aborted() ? 0 : limit_ - cost_.instructions; }
   uint64_t memory_bytes() const { return memory_bytes_; }
   ScriptCost cost() const { return cost_; }
 

@@ -15,6 +15,8 @@ namespace {
 // A loop over many members then takes two runs instead of one per member.
 constexpr uint64_t kLookaheadInstructions = 500'000;
 constexpr uint64_t kInstructionsPerLoadedEntry = 100;
+// A name is held by the runner, by the selections of this run and the next, and by its entry.
+constexpr uint64_t kCopiesPerName = 4;
 
 bool loads_all_members(const Selection& selection) {
   return selection.scan == MemberScan::kAllTypes || selection.scan == MemberScan::kDeletion;
@@ -57,7 +59,12 @@ ScriptRunner::ScriptRunner(Inputs inputs, KeyWriter& writer, Clock& clock)
       commands_(writer.state(), &writer),
       budget_(clock, inputs_.loaded.cost),
       is_scan_empty_(Summary::stored_in(writer.state()).rows.empty()) {
-  budget_.charge(kInstructionsPerLoadedEntry * inputs_.loaded.selection.members.size());
+  for (const std::string& member : inputs_.loaded.selection.members) charge_member(member);
+}
+
+bool ScriptRunner::charge_member(const std::string& member) {
+  return budget_.charge_memory(kCopiesPerName * member.size()) &&
+         budget_.charge(kInstructionsPerLoadedEntry);
 }
 
 void ScriptRunner::evaluate(KeyCall& call) {
@@ -78,6 +85,11 @@ void ScriptRunner::evaluate(KeyCall& call) {
 
 void ScriptRunner::call_command(KeyCall& script, Arguments keys, Arguments arguments,
                                 bool is_read_only, ReplyWriter& out) {
+  // The arguments may be thousands of references to one string, and commands copy each of them.
+  size_t bytes = 0;
+  for (const std::string_view argument : arguments) bytes += argument.size();
+  if (bytes > kMaxTransactionOnKeyBytes)
+    return budget_.abort(script_limit_error("10,000,000 bytes in a command"));
   // For RENAME: a value that changes whenever the key is replaced or created again.
   if (arguments[0] == "key-instance" && !keys.empty()) {
     const KeyView key(script.writer->state(), script.context.now_ms);
@@ -107,10 +119,8 @@ void ScriptRunner::call_command(KeyCall& script, Arguments keys, Arguments argum
   if (inputs_.is_disk_low && command->has(Command::kAddsData))
     return budget_.abort("OOM free disk space is below min_free_mb");
   if (!try_charge(*command, arguments) || !try_require_data(*command, arguments)) return;
-  if (!commands_.run(*command, arguments, script.context, out)) {
-    budget_.abort(script_limit_error(
-        out.bytes() > kMaxKeyReplyBytes ? "14 MiB in a reply" : "64 MiB of rewritten strings"));
-  }
+  if (const char* limit = commands_.run(*command, arguments, script.context, out))
+    budget_.abort(script_limit_error(limit));
 }
 
 // The limits are those of a transaction on one key.
@@ -122,6 +132,12 @@ bool ScriptRunner::try_charge(const Command& command, Arguments arguments) {
   }
   if (written_bytes_ > kMaxTransactionOnKeyBytes)
     budget_.abort(script_limit_error("10,000,000 written bytes"));
+  return !budget_.is_aborted();
+}
+
+bool ScriptRunner::check_member_count() {
+  if (members_.size() + popped_members_ > kMaxProgramMembers)
+    budget_.abort(script_limit_error("1,000 different members or fields"));
   return !budget_.is_aborted();
 }
 
@@ -138,13 +154,13 @@ bool ScriptRunner::try_require_data(const Command& command, Arguments arguments)
   bool lacks_member = false;
   for (; needed.members.size() > known; needed.members.pop_back()) {
     const std::string& member = needed.members.back();
-    if (members_.insert(member).second) budget_.charge_memory(2 * member.size());
-    lacks_member |= !is_covered && !std::ranges::binary_search(loaded.members, member);
+    const bool is_selected = std::ranges::binary_search(loaded.members, member);
+    if (!is_selected && !members_.contains(member) && !charge_member(member)) return false;
+    members_.insert(member);
+    if (!check_member_count()) return false;
+    lacks_member |= !is_covered && !is_selected;
   }
-  if (members_.size() + popped_members_ > kMaxProgramMembers) {
-    budget_.abort(script_limit_error("1,000 different members or fields"));
-    return false;
-  }
+  if (!check_member_count()) return false;
   if (lacks_member && !std::exchange(has_missed_, true))
     budget_.limit_remaining(kLookaheadInstructions);
   if (!is_scan_loaded()) {

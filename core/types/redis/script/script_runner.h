@@ -42,6 +42,8 @@ class ScriptRunner {
   void call_command(KeyCall& script, Arguments keys, Arguments arguments, bool is_read_only,
                     ReplyWriter& out);
   bool try_charge(const Command& command, Arguments arguments);
+  bool charge_member(const std::string& member);
+  bool check_member_count();
   bool try_require_data(const Command& command, Arguments arguments);
   bool is_scan_loaded() const;
 

@@ -38,10 +38,10 @@ struct CpuClock final : Clock {
 
 // Returns the reply in RESP2, or the error if the script was aborted. Commands return their
 // arguments.
-std::string evaluate(std::string_view source, bool limits_cpu = false) {
+std::string evaluate(std::string_view source, bool limits_cpu = false, uint64_t spent_us = 0) {
   CpuClock clock;
   clock.is_running = limits_cpu;
-  ScriptBudget budget(clock, {});
+  ScriptBudget budget(clock, {.cpu_us = spent_us});
   std::string reply;
   ReplyWriter out(&reply, /*is_resp3=*/false);
   const auto echo = [](Arguments command, bool, ReplyWriter& result) {
@@ -86,6 +86,11 @@ TEST_CASE("script: an abort names its limit, and cannot be caught") {
       {"return ('x'):rep(1e5):gsub('x', ('y'):rep(1e4))", "instructions"},
       {"local s = ('y'):rep(1e6) return ('x'):rep(1e3):gsub('x', {x = s})", "memory"},
       {"local t = {} for i = 1, 1e6 do t[i + 0.5] = 1 end", "keys in a table"},
+      {"local t = {} for k = 0, 32768 do t[2^52 + k * 65535] = 1 end", "keys in a table"},
+      {"local s, t = ('0'):rep(1e6), {} for i = 1, 30 do t[i] = s end math.max(unpack(t))",
+       "next step"},
+      {"local t = {} for i = 1, 7000 do t[i] = 1 end return ('%d'):format(unpack(t))", "next step"},
+      {"local t = {} for i = 1, 1e3 do t[i] = '' end table.concat(t, ('x'):rep(1e6))", "memory"},
       {"local t = {} t[1] = t return t", "nested tables"},
       {"local s = ('x'):rep(1e6) local t = {} for i = 1, 99 do t[i] = s end return t", "14 MiB"}};
   for (const auto& each : cases) {
@@ -105,6 +110,24 @@ TEST_CASE("script: slow instructions end at the CPU time limit") {
     CHECK_MESSAGE(absl::StrContains(evaluate(source, /*limits_cpu=*/true), "CPU time"),
                   std::string(source));
   }
+}
+
+TEST_CASE("script: a step that cannot be interrupted starts only if its worst case fits") {
+  for (const char* source : {"local t = {} for i = 1, 9000 do t[i + 0.5] = 1 end return 'done'",
+                             "local s = ('x'):rep(12e6) return s < s or 'done'"}) {
+    CHECK(absl::StrContains(evaluate(source), "done"));
+    CHECK(absl::StrContains(evaluate(source, /*limits_cpu=*/false, /*spent_us=*/150'000),
+                            "next step"));
+  }
+}
+
+TEST_CASE("script: the replaced library functions return the results of the originals") {
+  for (const char* source :
+       {"return table.concat({1, 'b', 2.5}, ', ')", "return table.concat({})",
+        "return table.concat({1, 2, 3, 4}, '-', 2, 3)", "return ('%5.1f %q'):format(2, 'a')"})
+    CHECK(evaluate(source) == evaluate_with_library(source));
+  CHECK(evaluate(R"(return cjson.decode('[\n"\\"",\t1]')[2])") == ":1\r\n");
+  CHECK(evaluate(R"(return cjson.encode('a"\1/b'))") == "$14\r\n\"a\\\"\\u0001\\/b\"\r\n");
 }
 
 TEST_CASE("script: calls that crash the Lua libraries fail or return a result") {

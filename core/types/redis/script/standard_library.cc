@@ -112,6 +112,12 @@ int repeat_string(lua_State* lua) {
   return 1;
 }
 
+int format_string(lua_State* lua) {
+  constexpr uint64_t kMaxConversionUs = 40;  // for the 400 digits of "%99.99f"
+  reserve_cpu(lua, kMaxConversionUs * uint64_t(lua_gettop(lua)));
+  return call_original(lua);
+}
+
 // ---- table. The length of a table with holes can be a billion.
 
 void move_element(lua_State* lua, int from, int to) {
@@ -138,6 +144,27 @@ int remove_element(lua_State* lua) {
   for (int i = position; i < last; ++i) move_element(lua, i + 1, i);
   lua_pushnil(lua);
   lua_rawseti(lua, 1, last);
+  return 1;
+}
+
+int concatenate_elements(lua_State* lua) {
+  const int length = length_of_table(lua);
+  const std::string_view separator = lua_isnoneornil(lua, 2) ? "" : check_string(lua, 2);
+  const int first = lua_isnoneornil(lua, 3) ? 1 : check_int(lua, 3);
+  const int last = lua_isnoneornil(lua, 4) ? length : check_int(lua, 4);
+  std::string out;
+  for (int i = first; i <= last; ++i) {
+    charge(lua, 1);
+    lua_rawgeti(lua, 1, i);
+    if (!lua_isstring(lua, -1)) {
+      return luaL_error(lua, "invalid value (%s) at index %d in table for 'concat'",
+                        luaL_typename(lua, -1), i);
+    }
+    append_charged(lua, out, check_string(lua, -1));
+    if (i < last) append_charged(lua, out, separator);
+    lua_pop(lua, 1);
+  }
+  push_string(lua, out);
   return 1;
 }
 
@@ -202,7 +229,9 @@ int read_undefined_global(lua_State* lua) {
   const std::string_view name = lua_isstring(lua, 2) ? check_string(lua, 2) : "?";
   if (name == "table") {
     open_library(lua, "table", luaopen_table);
-    set_functions(lua, {{"insert", insert_element}, {"remove", remove_element}});
+    set_functions(
+        lua,
+        {{"concat", concatenate_elements}, {"insert", insert_element}, {"remove", remove_element}});
     wrap_function(lua, "sort", sort_table);
   } else if (name == "math") {
     open_library(lua, "math", luaopen_math);
@@ -237,6 +266,7 @@ void open_libraries(lua_State* lua) {
 
   open_library(lua, "string", luaopen_string);
   set_functions(lua, {{"dump", nullptr}, {"rep", repeat_string}});
+  wrap_function(lua, "format", format_string);
   replace_pattern_functions(lua);
   lua_pop(lua, 1);
 
