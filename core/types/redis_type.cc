@@ -129,12 +129,11 @@ std::optional<std::string> run_with_scripts(const Program& program, const KeyMut
                                                    .is_resp3 = mutation.is_resp3,
                                                    .seed = context.seed,
                                                    .scripts = &scripts});
-  // Scripts use up the shard's budget for expanding mutations, so that many slow ones cannot run in
-  // one iteration of the event loop. 10 ms exhaust it.
+  // Scripts use up the shard's budget for expanding mutations, so that the event loop turns
+  // after 2,000,000 instructions or 8 ms of them.
   const ScriptCost cost = scripts.cost();
-  const uint64_t cpu_us = cost.cpu_us - context.script_cost.cpu_us;
   edit.expanded_bytes = std::max(8 * (cost.instructions - context.script_cost.instructions),
-                                 cpu_us > 10'000 ? 2000 * cpu_us : 0);
+                                 2000 * (cost.cpu_us - context.script_cost.cpu_us));
   if (std::optional<ScriptProgress> next = scripts.next_run()) {
     edit.next_run = Box<ScriptProgress>(*std::move(next));
   } else if (!scripts.error().empty()) {
@@ -263,6 +262,9 @@ class RedisType final : public DataType {
           program.has(redis::Command::kScript)
               ? run_with_scripts(program, mutation, key, context, writer, edit)
               : program.run(key.state, &writer, {hlc.ms(), mutation.is_resp3, context.seed});
+      if (program.may_expand())
+        edit.expanded_bytes +=
+            key.state.bytes() + (result ? result->size() : redis::kMaxKeyReplyBytes);
       edit.needs_purge = writer.needs_purge() && !edit.next_run;
       if (edit.next_run || edit.error || edit.needs_purge) return edit;
       // Other commands were already split by the size of their arguments.
@@ -275,7 +277,6 @@ class RedisType final : public DataType {
         return edit;
       }
       edit.result = *std::move(result);
-      if (program.may_expand()) edit.expanded_bytes += key.state.bytes() + edit.result.size();
     }
     edit.highest_hlc = writer.hlc();
     if (key.has_more && writer.has_removed_key() && !has_tombstone) {

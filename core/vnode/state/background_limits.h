@@ -101,14 +101,29 @@ class ByteRateLimit {
 // Limits the uncommitted bytes of mutations that write much more data than their requests contain,
 // such as APPEND to a large string. Admission control cannot do this, because it sees only request
 // sizes. The byte count expires, so that a dropped vnode cannot leak the bytes that it charged.
+//
+// The time of scripts is charged as bytes too, so the budget also bounds their share of a turn.
 class ExpansionBudget {
  public:
   static constexpr uint64_t kBytes = 16 << 20;
   static constexpr uint64_t kExpiryUs = 10'000'000;  // counted from the last charge
 
-  bool is_exhausted(uint64_t now_us) const { return bytes_ >= kBytes && now_us < expiry_us_; }
+  // Whether a mutation that has waited since `since_us` (UINT64_MAX: not yet) must wait. A much
+  // older waiter goes first. Otherwise the key that releases the budget would always take it again.
+  bool must_wait(uint64_t since_us, uint64_t now_us) const {
+    const uint64_t start_us = std::min(since_us, now_us);
+    const bool has_older =
+        start_us > oldest_wait_us_ && start_us - oldest_wait_us_ > kTickMs * 1000;
+    return now_us < expiry_us_ && (bytes_ >= kBytes || has_older);
+  }
+  // Only the oldest waiter is tracked. Each one calls add_waiter() again after every commit.
+  void add_waiter(uint64_t since_us) { oldest_wait_us_ = std::min(oldest_wait_us_, since_us); }
+  void remove_waiter(uint64_t since_us) {
+    if (since_us <= oldest_wait_us_) oldest_wait_us_ = UINT64_MAX;
+  }
   void charge(uint64_t bytes, uint64_t now_us) {
-    bytes_ = (now_us < expiry_us_ ? bytes_ : 0) + bytes;
+    if (now_us >= expiry_us_) *this = {};
+    bytes_ += bytes;
     expiry_us_ = now_us + kExpiryUs;
   }
   void release(uint64_t bytes) { bytes_ -= std::min(bytes, bytes_); }
@@ -116,7 +131,8 @@ class ExpansionBudget {
  private:
   uint64_t bytes_ = 0;
   uint64_t expiry_us_ = 0;
-  VORDB_FIELDS(ExpansionBudget, bytes_, expiry_us_)
+  uint64_t oldest_wait_us_ = UINT64_MAX;
+  VORDB_FIELDS(ExpansionBudget, bytes_, expiry_us_, oldest_wait_us_)
 };
 
 struct BackgroundLimits {

@@ -81,8 +81,10 @@ struct MutateTask {
   bool is_duplicate = false;        // the message was received before; only resend its result
   std::string result;               // the response to the client, from the first step
   Box<ScriptProgress> script = {};  // set once a script has needed more entries
+  uint64_t waiting_since_us = UINT64_MAX;  // for the ExpansionBudget; UINT64_MAX: not waiting
   VORDB_FIELDS(MutateTask, mutation, dots, is_admitted, is_disk_low, is_purging, is_purged,
-               resume_after_subkey, purge_steps, deadline_us, is_duplicate, result, script)
+               resume_after_subkey, purge_steps, deadline_us, is_duplicate, result, script,
+               waiting_since_us)
 };
 
 // The coordinator operation on whose behalf data is replicated. The receiving owner sends the

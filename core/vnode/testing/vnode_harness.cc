@@ -345,6 +345,8 @@ void VnodeHarness::skew_wall_clock(NodeNumber node, int64_t ms) {
   latest_ms_ = std::max(latest_ms_, at(node).clock.now_ms);
 }
 
+void VnodeHarness::set_cpu_step(NodeNumber node, uint64_t us) { at(node).clock.cpu_step_us = us; }
+
 void VnodeHarness::align_clocks() {
   for (const auto& node : nodes_) {
     latest_ms_ = std::max({latest_ms_, node->clock.now_ms, node->vnode->highest_hlc().ms() + 1});

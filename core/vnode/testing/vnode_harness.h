@@ -166,6 +166,8 @@ class VnodeHarness {
   void advance_time(uint64_t ms);    // all clocks
   // Shifts one node's wall clock, but not its monotonic clock.
   void skew_wall_clock(NodeNumber node, int64_t ms);
+  // Makes the node's CPU time advance by `us` whenever it is read.
+  void set_cpu_step(NodeNumber node, uint64_t us);
   // Sets all wall clocks to the same time, no earlier than any past wall clock reading or HLC.
   void align_clocks();
   // Sets the peers that the failure detector of `node` reports as down.

@@ -22,6 +22,9 @@ class ManualClock : public Clock {
  public:
   uint64_t now_ms = 1'700'000'000'000;
   uint64_t steady_ms = now_ms;  // unaffected by wall clock steps
+  uint64_t cpu_step_us = 0;     // the CPU time between two readings
+  uint64_t used_cpu_us = 0;
+  uint64_t cpu_us() override { return used_cpu_us += cpu_step_us; }
   uint64_t wall_ms() override { return now_ms; }
   uint64_t monotonic_us() override { return steady_ms * 1000; }
 };

@@ -43,4 +43,32 @@ TEST_CASE_FIXTURE(Owners, "redis programs: the scans of a transaction share one 
   CHECK(absl::StrContains(reply(scans), "too much data"));
 }
 
+TEST_CASE_FIXTURE(Owners, "redis programs: the CPU time of short scripts adds up within a turn") {
+  harness.set_cpu_step(1, 100);  // about 2 ms per script
+  std::vector<OpId> ops;
+  while (ops.size() < 20) ops.push_back(harness.redis_write(1, bucket, eval("return 1")));
+  harness.flush(1);
+  harness.make_one_durable(1);
+  CHECK(harness.ack_timestamp(ops.front()) != 0);
+  CHECK(harness.ack_timestamp(ops.back()) == 0);
+  harness.run_until_idle(1);
+  CHECK(harness.ack_timestamp(ops.back()) != 0);
+}
+
+TEST_CASE_FIXTURE(Owners, "redis programs: slow scripts on one key do not starve another key") {
+  const BucketId other = harness.create_bucket(BucketType::kRedis);
+  harness.apply_configuration(1);
+  harness.set_cpu_step(1, 2000);  // each script exhausts the budget
+  OpId last = 0;
+  for (int i = 0; i < 20; ++i) last = harness.redis_write(1, bucket, eval("return 1"));
+  const OpId waiter = harness.redis_write(1, other, eval("return 1"));
+  for (int turn = 0; turn < 10; ++turn) {
+    harness.flush(1);
+    harness.advance_time(40);
+    harness.make_one_durable(1);
+  }
+  CHECK(harness.ack_timestamp(waiter) != 0);
+  CHECK(harness.ack_timestamp(last) == 0);
+}
+
 }  // namespace vordb::sim::redis_program_test

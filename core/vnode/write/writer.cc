@@ -48,7 +48,9 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
   if (auto error = execution_error(task, bucket)) return reject(mutate, *std::move(error));
   const types::DataType& type = types::data_type(*bucket);
   // Budget wait: the shard has too much uncommitted data from commands such as APPEND.
-  if (task.load.is_deferred || must_wait_for_budget(mutation, type)) return wait_for_commit(task);
+  if (task.load.is_deferred || must_wait_for_budget(mutate, type)) return wait_for_budget(task);
+  turn.background_limits.expansions.remove_waiter(
+      std::exchange(mutate.waiting_since_us, UINT64_MAX));
   const types::LoadedKey key = KeyLoader::loaded_key(task);
   const auto has_applied = [&](const crdt::CausalPast& past) { return vnode.has_applied(past); };
   // Rejection by the data type: the loaded entries are insufficient.
@@ -57,6 +59,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
                                                   {.is_first_step = !mutate.resume_after_subkey,
                                                    .is_sole_owner = vnode.is_sole_owner(),
                                                    .has_applied = has_applied})) {
+    charge_budget(key.member_bytes);
     KeyLoader::discard(task);  // the load may be incomplete, so the next task must not reuse it
     return reject(mutate, *std::move(error));
   }
@@ -97,10 +100,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
                                  .script_cost = mutate.script ? mutate.script->cost : ScriptCost{},
                                  .allows_blind_writes = vnode.allows_blind_writes(),
                                  .is_disk_low = mutate.is_disk_low});
-  if (edit.expanded_bytes != 0) {
-    open_group().expanded_bytes += edit.expanded_bytes;
-    turn.background_limits.expansions.charge(edit.expanded_bytes, turn.env.clock.monotonic_us());
-  }
+  charge_budget(edit.expanded_bytes);
   if (edit.error || edit.next_run || edit.needs_purge) {
     KeyLoader::discard(task);  // the next task must not reuse entries with uncommitted changes
     if (edit.error) return reject(mutate, *std::move(edit.error));
@@ -220,9 +220,24 @@ bool Writer::has_timed_out(const MutateTask& mutate) const {
 
 // The budget limits the shard's uncommitted bytes from mutations that write much more than their
 // requests contain. It is released when earlier batches become durable.
-bool Writer::must_wait_for_budget(const KeyMutation& mutation, const types::DataType& type) const {
-  return turn.background_limits.expansions.is_exhausted(turn.env.clock.monotonic_us()) &&
-         type.may_expand(mutation);
+bool Writer::must_wait_for_budget(const MutateTask& mutate, const types::DataType& type) const {
+  // A waiter is checked in every turn, so its commands are not parsed again.
+  return turn.background_limits.expansions.must_wait(mutate.waiting_since_us,
+                                                     turn.env.clock.monotonic_us()) &&
+         (mutate.waiting_since_us != UINT64_MAX || type.may_expand(mutate.mutation));
+}
+
+TaskStatus Writer::wait_for_budget(KeyTask& task) {
+  uint64_t& since_us = std::get<MutateTask>(task.action).waiting_since_us;
+  since_us = std::min(since_us, turn.env.clock.monotonic_us());
+  turn.background_limits.expansions.add_waiter(since_us);
+  return wait_for_commit(task);
+}
+
+void Writer::charge_budget(uint64_t bytes) {
+  if (bytes == 0) return;
+  open_group().expanded_bytes += bytes;
+  turn.background_limits.expansions.charge(bytes, turn.env.clock.monotonic_us());
 }
 
 // Loads nothing for a mutation that execution_error() will reject.
@@ -233,7 +248,7 @@ void Writer::plan(KeyTask& task, const Bucket* bucket) {
   if (!bucket || has_timed_out(mutate) || bucket->is_redis() != is_redis(mutation.operation))
     return loader.plan(task, {});
   const types::DataType& type = types::data_type(*bucket);
-  if (must_wait_for_budget(mutation, type)) {
+  if (must_wait_for_budget(mutate, type)) {
     task.load = {.is_deferred = true};
     return;
   }
@@ -427,6 +442,7 @@ TaskStatus Writer::request_read(KeyMutation&& mutation) {
 
 // The earlier steps of a deletion are not rolled back. Those of a purge have no visible effect.
 TaskStatus Writer::reject(const MutateTask& mutate, ClientError error) {
+  turn.background_limits.expansions.remove_waiter(mutate.waiting_since_us);
   if (!mutate.dots.empty() && !mutate.is_purging && !mutate.is_purged)
     error.outcome = Outcome::kUnknown;
   const KeyMutation& mutation = mutate.mutation;

@@ -49,7 +49,9 @@ class Writer : Component {
 
   // ---- loading and checking
   bool has_timed_out(const MutateTask& mutate) const;
-  bool must_wait_for_budget(const KeyMutation& mutation, const types::DataType& type) const;
+  bool must_wait_for_budget(const MutateTask& mutate, const types::DataType& type) const;
+  TaskStatus wait_for_budget(KeyTask& task);
+  void charge_budget(uint64_t bytes);
   void plan(KeyTask& task, const Bucket* bucket);
   // Returns the reason, if any, for which the loaded mutation cannot be applied. `bucket` is null
   // if it does not exist.
