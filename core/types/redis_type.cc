@@ -138,7 +138,8 @@ std::optional<std::string> run_with_scripts(const Program& program, const KeyMut
     edit.next_run = Box<ScriptProgress>(*std::move(next));
   } else if (!scripts.error().empty()) {
     edit.error = rejected(ErrorCode::kBadRequest, scripts.error().substr(sizeof "ERR"), "");
-    if (scripts.error().starts_with("OOM")) {
+    // Another owner may have free space, but only a cheap script is run there again.
+    if (scripts.error().starts_with("OOM") && cost.instructions < 500'000 && cost.cpu_us < 10'000) {
       edit.error->code = ErrorCode::kDiskFull;
       edit.error->hint = "free up disk space; scripts that only read or delete still work";
       edit.error->problem = ReplicaProblem::kFailed;

@@ -71,4 +71,12 @@ TEST_CASE_FIXTURE(Owners, "redis programs: slow scripts on one key do not starve
   CHECK(harness.ack_timestamp(last) == 0);
 }
 
+TEST_CASE_FIXTURE(Owners, "redis programs: only a cheap script moves on from a full disk") {
+  harness.disk(1).space = FreeSpace::kLow;
+  reply(eval("redis.call('set', 'k', 1)"));
+  CHECK(harness.last_mutation_reply.error->problem == ReplicaProblem::kFailed);
+  CHECK(absl::StrContains(reply(eval("for i = 1, 1e6 do end redis.call('set', 'k', 1)")), "disk"));
+  CHECK(harness.last_mutation_reply.error->code == ErrorCode::kBadRequest);
+}
+
 }  // namespace vordb::sim::redis_program_test
