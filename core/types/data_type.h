@@ -95,6 +95,10 @@ struct Stamp {
   bool are_predecessors_sealed = false;
 };
 
+// Adds a member to LoadedKey::state and its selection, if that needs no wait for the disk. After it
+// has returned false, it must not be called again, and Edit::next_run must be set.
+using MemberLoader = absl::FunctionRef<bool(const std::string& member)>;
+
 struct WriteContext {
   const Bucket& bucket;
   Stamp stamp;
@@ -110,6 +114,7 @@ struct WriteContext {
 
   // ---- for Redis scripts
   Clock* clock = nullptr;
+  const MemberLoader* load_member = nullptr;
   ScriptCost script_cost = {};  // that of the previous attempts
   bool allows_blind_writes = false;
   bool is_disk_low = false;

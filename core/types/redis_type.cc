@@ -123,7 +123,7 @@ std::optional<std::string> run_with_scripts(const Program& program, const KeyMut
                                .is_scan_truncated = key.has_more,
                                .has_all_members = has_all_members,
                                .is_disk_low = context.is_disk_low},
-                              writer, *context.clock);
+                              writer, *context.clock, *context.load_member);
   std::optional<std::string> result = program.run(key.state, &writer,
                                                   {.now_ms = context.stamp.hlc.ms(),
                                                    .is_resp3 = mutation.is_resp3,

@@ -114,6 +114,26 @@ LoadProgress KeyLoader::load_selection(KeyTask& task, ReadResult* read_result) {
   return LoadProgress::kReady;
 }
 
+bool KeyLoader::try_load_member(KeyTask& task, const std::string& member,
+                                std::optional<OpId>* pending_read) {
+  RedisLoader loader(*this);
+  const RedisLoader::Target target{task.bucket, task.hash, task.key, *task.load.redis,
+                                   task.load.state};
+  if (!RedisLoader::try_select_member(target, member)) return false;
+  // The timestamp of the running mutation must stay above those of its entries.
+  const Hlc hlc = vnode.time.last();
+  while (loader.needs_read(target)) {
+    const std::optional<ReadResult> result =
+        turn.env.disk.read(actor_id(), vnode.tasks.new_op(), loader.next_read(target));
+    if (!result) {
+      *pending_read = vnode.tasks.begin_wait(KeyTask::kKind);
+      return false;
+    }
+    loader.consume(target, *result);
+  }
+  return target.load.status.ok() && !target.load.is_too_large && vnode.time.last() == hlc;
+}
+
 LoadProgress KeyLoader::load_stored_result(KeyTask& task, ReadResult* read_result) {
   KeyLoadState& load = task.load;
   const std::string token = *load.request_token;

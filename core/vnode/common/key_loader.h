@@ -24,6 +24,9 @@ class KeyLoader : Component {
   void plan(KeyTask& task, types::LoadPlan&& plan) const;
   // Performs or continues the planned reads. Returns kWaiting if it has parked the task.
   LoadProgress load(KeyTask& task, TaskInput input);
+  // Implements types::MemberLoader for a loaded Redis key. Sets `*pending_read` if it has issued a
+  // read that has not completed. The caller must then park the task on it.
+  bool try_load_member(KeyTask& task, const std::string& member, std::optional<OpId>* pending_read);
   // Returns the loaded entries in the form that a data type takes. The result refers into `task`.
   static types::LoadedKey loaded_key(KeyTask& task);
   // Keeps the next task on the key from reusing entries whose changes were not committed.

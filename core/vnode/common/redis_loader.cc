@@ -26,6 +26,11 @@ bool precedes(const KeyEntry& a, const KeyEntry& b) { return a.subkey < b.subkey
 // Adds sorted entries to a sorted list. Of two with the same subkey, the one in `entries` stays.
 template <typename List>
 void add_sorted(List& entries, std::vector<KeyEntry>&& more) {
+  if (more.size() == 1) {  // a script loads its members one at a time, in any order
+    const auto at = std::lower_bound(entries.begin(), entries.end(), more[0], precedes);
+    if (at == entries.end() || at->subkey != more[0].subkey) entries.insert(at, std::move(more[0]));
+    return;
+  }
   const bool appends = entries.empty() || more.empty() || precedes(entries.back(), more.front());
   const auto middle = entries.insert(entries.end(), std::make_move_iterator(more.begin()),
                                      std::make_move_iterator(more.end()));
@@ -91,6 +96,15 @@ void RedisLoader::reuse(KeyLoadState& load, KeyLoadState&& previous) {
     load.state.entries.pop_back();
   load.redis->has_header = true;
   load.redis->stage = has_members ? RedisLoad::Stage::kDone : RedisLoad::Stage::kHeader;
+}
+
+bool RedisLoader::try_select_member(const Target& target, const std::string& member) {
+  if (redis::Summary::stored_in(target.state).field_subtotals != 0) return false;
+  std::vector<std::string>& members = target.load.selection.members;
+  members.insert(std::ranges::lower_bound(members, member), member);
+  target.load.fetches.push_back({member});
+  target.load.stage = RedisLoad::Stage::kMembers;
+  return true;
 }
 
 bool RedisLoader::needs_read(const Target& target) {

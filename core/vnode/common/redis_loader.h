@@ -44,6 +44,9 @@ class RedisLoader : Component {
   ReadRequest next_read(const Target& target);
   void consume(const Target& target, const ReadResult& result);
 
+  // Adds a member to a finished load. Returns false if that takes a range read, which always waits.
+  static bool try_select_member(const Target& target, const std::string& member);
+
   // Avoids disk reads by reusing the entries that the previous task on the key loaded and updated.
   static void reuse(KeyLoadState& load, KeyLoadState&& previous);
 

@@ -45,7 +45,7 @@ struct KeyLoadState {
   std::vector<KeyRange> probes;            // replication log index ranges to test for any record
   Box<RedisLoad> redis;                    // for a Redis key; replaces range and point reads
   uint64_t seed = 0;                       // types::LoadPlan::seed
-  bool is_deferred = false;  // nothing is loaded, because too many bytes await their commit
+  bool is_deferred = false;  // nothing is loaded, and the task plans again after its wait
 
   // ---- results
   KeyState state;

@@ -79,4 +79,27 @@ TEST_CASE_FIXTURE(Owners, "redis programs: only a cheap script moves on from a f
   CHECK(harness.last_mutation_reply.error->code == ErrorCode::kBadRequest);
 }
 
+TEST_CASE_FIXTURE(Owners, "redis programs: a script reads many fields without a run for each") {
+  std::string fields, counters = "HLEN k";
+  for (int i = 1; i <= 300; ++i) {
+    absl::StrAppend(&fields, " ", i, " ", i + 1);
+    absl::StrAppend(&counters, ";HINCRBY k ", i, " 1");
+  }
+  run(1, "HSET k" + fields);
+  const std::string sum =
+      eval("local n = 0 for i = 1, 300 do n = n + redis.call('hget', 'k', i) end return n");
+  SUBCASE("in memory, where each field names the next") {
+    CHECK(reply(eval("local at = 1 for i = 1, 300 do at = redis.call('hget', 'k', at) end "
+                     "return at + 0")) == ":301\r\n");
+  }
+  SUBCASE("on disk") {
+    harness.disk(1).async_reads = true;
+    CHECK(reply(sum) == ":45450\r\n");
+  }
+  SUBCASE("with subtotals") {
+    run(1, counters);
+    CHECK(reply(sum) == ":45750\r\n");
+  }
+}
+
 }  // namespace vordb::sim::redis_program_test

@@ -37,6 +37,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
 
   // 2. Load the entries that it depends on, and check that it can be applied to them.
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  if (task.load.is_deferred) input.read_result = nullptr;
   if (!input.read_result) plan(task, bucket);
   // Disk wait: the task resumes with the result of the read.
   if (KeyLoader(*this).load(task, input) == LoadProgress::kWaiting) return TaskStatus::kWaiting;
@@ -87,6 +88,11 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
                  "an idempotency key must be known to be new before its mutation is applied (D17)");
     result = {mutation.request_token, StoredResult{stamp.dot, hlc, request_fingerprint(mutation)}};
   }
+  std::optional<OpId> pending_read;
+  const auto try_load_member = [&](const std::string& member) {
+    return KeyLoader(*this).try_load_member(task, member, &pending_read);
+  };
+  const types::MemberLoader load_member = try_load_member;
   types::Edit edit = type.apply(mutation, key,
                                 {.bucket = *bucket,
                                  .stamp = stamp,
@@ -97,6 +103,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
                                  .certain_expiry_time = certain_expiry_time(mutation),
                                  .is_purged = mutate.is_purged,
                                  .clock = &turn.env.clock,
+                                 .load_member = &load_member,
                                  .script_cost = mutate.script ? mutate.script->cost : ScriptCost{},
                                  .allows_blind_writes = vnode.allows_blind_writes(),
                                  .is_disk_low = mutate.is_disk_low});
@@ -107,7 +114,10 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
     if (edit.needs_purge) return purge_expired_key(task, type, hlc);
     // A script has needed more entries, and runs again with them.
     mutate.script = std::move(edit.next_run);
-    return write(task, {});
+    if (!pending_read) return write(task, {});
+    task.load = {.is_deferred = true};
+    vnode.tasks.park(*pending_read, std::move(task));
+    return TaskStatus::kWaiting;
   }
   if (!mutate.resume_after_subkey) home_.record_execution(mutation.home_role, mutation.key_hash);
   if (edit.highest_hlc != Hlc{}) vnode.time.observe(edit.highest_hlc, turn.env.clock.now());

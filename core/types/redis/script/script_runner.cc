@@ -37,6 +37,15 @@ bool try_call_without_key(const Command& command, Arguments arguments, uint64_t 
   return true;
 }
 
+// Answers HGET or HMGET in a run that will be discarded. Arithmetic on an absent field would end
+// the run before it has named the next field.
+bool try_guess_values(const Command& command, Arguments arguments, ReplyWriter& out) {
+  if (command.name != "hget" && command.name != "hmget") return false;
+  if (command.name == "hmget") out.array(arguments.size() - 2);
+  for (size_t i = 2; i < arguments.size(); ++i) out.bulk("1");
+  return true;
+}
+
 // Returns the error for a call that the script may catch, or an empty string.
 std::string_view call_error(const Command* command, Arguments arguments, bool is_read_only) {
   if (!command) {
@@ -54,8 +63,9 @@ std::string_view call_error(const Command* command, Arguments arguments, bool is
 
 }  // namespace
 
-ScriptRunner::ScriptRunner(Inputs inputs, KeyWriter& writer, Clock& clock)
+ScriptRunner::ScriptRunner(Inputs inputs, KeyWriter& writer, Clock& clock, MemberLoader load_member)
     : inputs_(std::move(inputs)),
+      load_member_(load_member),
       commands_(writer.state(), &writer),
       budget_(clock, inputs_.loaded.cost),
       is_scan_empty_(Summary::stored_in(writer.state()).rows.empty()) {
@@ -118,7 +128,11 @@ void ScriptRunner::call_command(KeyCall& script, Arguments keys, Arguments argum
   if (!error.empty()) return out.error(error);
   if (inputs_.is_disk_low && command->has(Command::kAddsData))
     return budget_.abort("OOM free disk space is below min_free_mb");
-  if (!try_charge(*command, arguments) || !try_require_data(*command, arguments)) return;
+  bool lacks_member = false;
+  if (!try_charge(*command, arguments) || !try_require_data(*command, arguments, &lacks_member))
+    return;
+  const bool is_first_run = inputs_.loaded.cost.instructions == 0;
+  if (lacks_member && !is_first_run && try_guess_values(*command, arguments, out)) return;
   if (const char* limit = commands_.run(*command, arguments, script.context, out))
     budget_.abort(script_limit_error(limit));
 }
@@ -142,7 +156,8 @@ bool ScriptRunner::check_member_count() {
 }
 
 // Returns false if the command must not run.
-bool ScriptRunner::try_require_data(const Command& command, Arguments arguments) {
+bool ScriptRunner::try_require_data(const Command& command, Arguments arguments,
+                                    bool* lacks_member) {
   Selection& needed = inputs_.needed;
   const Selection& loaded = inputs_.loaded.selection;
   const size_t known = needed.members.size();
@@ -151,18 +166,17 @@ bool ScriptRunner::try_require_data(const Command& command, Arguments arguments)
   const bool is_covered =
       inputs_.has_all_members ||
       (!command.has(Command::kWrites) && loads_all_members(loaded) && !inputs_.is_scan_truncated);
-  bool lacks_member = false;
   for (; needed.members.size() > known; needed.members.pop_back()) {
     const std::string& member = needed.members.back();
     const bool is_selected = std::ranges::binary_search(loaded.members, member);
     if (!is_selected && !members_.contains(member) && !charge_member(member)) return false;
     members_.insert(member);
     if (!check_member_count()) return false;
-    lacks_member |= !is_covered && !is_selected;
+    if (is_covered || is_selected || try_load_member(member)) continue;
+    *lacks_member = true;
+    if (!std::exchange(has_missed_, true)) budget_.limit_remaining(kLookaheadInstructions);
   }
   if (!check_member_count()) return false;
-  if (lacks_member && !std::exchange(has_missed_, true))
-    budget_.limit_remaining(kLookaheadInstructions);
   if (!is_scan_loaded()) {
     has_missed_ = true;
     budget_.abort("ERR the members are not loaded");
@@ -170,6 +184,14 @@ bool ScriptRunner::try_require_data(const Command& command, Arguments arguments)
     budget_.abort(script_limit_error("10,000 members in a key that it lists"));
   }
   return !budget_.is_aborted();
+}
+
+// After a miss or with a scan, the script may already have changed a member outside the selection.
+bool ScriptRunner::try_load_member(const std::string& member) {
+  Selection& loaded = inputs_.loaded.selection;
+  if (has_missed_ || loaded.scan != MemberScan::kNone || !load_member_(member)) return false;
+  loaded.members.insert(std::ranges::lower_bound(loaded.members, member), member);
+  return true;
 }
 
 bool ScriptRunner::is_scan_loaded() const {

@@ -1,6 +1,6 @@
 // Executes the Lua scripts of one program, and the commands that they call (L1, L2). A script may
 // access only the program's key, and the members that it needs are not known beforehand. The runner
-// therefore collects the members that were not loaded, so that the program can be run again.
+// loads those that are in memory, and collects the others, so that the program can be run again.
 // Labels such as L1 refer to rules in docs/internals/scripts.md.
 #pragma once
 
@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "core/api/script_progress.h"
 #include "core/types/redis/commands/program.h"
 #include "core/types/redis/script/script_budget.h"
@@ -25,7 +26,10 @@ class ScriptRunner {
     bool is_disk_low = false;        // a command that adds data aborts the script
   };
 
-  ScriptRunner(Inputs inputs, KeyWriter& writer, Clock& clock);
+  // See types::MemberLoader.
+  using MemberLoader = absl::FunctionRef<bool(const std::string& member)>;
+
+  ScriptRunner(Inputs inputs, KeyWriter& writer, Clock& clock, MemberLoader load_member);
 
   // Executes EVAL or EVAL_RO.
   void evaluate(KeyCall& call);
@@ -44,10 +48,12 @@ class ScriptRunner {
   bool try_charge(const Command& command, Arguments arguments);
   bool charge_member(const std::string& member);
   bool check_member_count();
-  bool try_require_data(const Command& command, Arguments arguments);
+  bool try_require_data(const Command& command, Arguments arguments, bool* lacks_member);
+  bool try_load_member(const std::string& member);
   bool is_scan_loaded() const;
 
   Inputs inputs_;
+  MemberLoader load_member_;
   CommandSequence commands_;
   ScriptBudget budget_;
   const bool is_scan_empty_;       // the key has no members that a scan could load
