@@ -183,6 +183,8 @@ Violations include_violations(const SourceFile& file) {
     for (const std::string_view rule : kNondeterministicHeaders) {
       if (!must_be_deterministic(file) || !matches(included, rule)) continue;
       if (included == "openssl/sha.h") continue;  // pure functions
+      // It maps memory at an address that makes Lua deterministic.
+      if (included == "sys/mman.h" && file.path == "core/types/redis/script/arena.cc") continue;
       if (may_use_files(file) && (rule == "fstream" || rule == "filesystem")) continue;
       violations.push_back(format_violation(file, i, "breaks determinism: " + included));
     }

@@ -69,8 +69,9 @@ void* Sandbox::allocate(void* sandbox, void* old, size_t old_size, size_t size) 
   if (size <= old_size) return size == 0 ? nullptr : old;
   Sandbox& self = *static_cast<Sandbox*>(sandbox);
   if (old_size == 0) self.charge_new_block(size);
+  size += -size % Arena::kAlignment;
   if (!self.budget.charge_memory(size)) return nullptr;
-  void* const block = self.arena_.allocate(size, alignof(double));
+  void* const block = self.arena.allocate(size);
   if (old_size != 0) std::memcpy(block, old, old_size);
   if (self.bytes_per_instruction() * uint64_t(self.hook_interval_) > kBytesBetweenChecks)
     self.update_hook();
@@ -106,6 +107,7 @@ void Sandbox::update_hook() {
 
 // The state is never closed: all its memory is in the arena, and it has no finalizers.
 void Sandbox::run(absl::FunctionRef<void(lua_State*)> body) {
+  if (!arena.is_valid()) budget.abort("ERR the node has no memory for the script; retry later");
   if (!budget.charge(kStateInstructions)) return;
   lua_ = lua_newstate(allocate, this);
   if (!lua_) return;

@@ -7,11 +7,11 @@
 
 #include <cstdint>
 #include <lua5.1/lua.hpp>
-#include <memory_resource>
 #include <span>
 #include <string_view>
 
 #include "absl/functional/function_ref.h"
+#include "core/types/redis/script/arena.h"
 #include "core/types/redis/script/script_budget.h"
 
 namespace vordb::redis::lua {
@@ -30,6 +30,7 @@ class Sandbox {
 
   ScriptBudget& budget;
   uint64_t random_state;
+  Arena arena;
 
  private:
   static void* allocate(void* sandbox, void* old, size_t old_size, size_t size);
@@ -39,7 +40,6 @@ class Sandbox {
   // An instruction takes at most as long as copying this many bytes.
   uint64_t bytes_per_instruction() const { return budget.memory_bytes() + 16 * largest_block_; }
 
-  std::pmr::monotonic_buffer_resource arena_{32 << 10};
   lua_State* lua_ = nullptr;
   int hook_interval_ = 0;     // in instructions
   size_t largest_block_ = 0;  // bounds the length of every string

@@ -8,6 +8,7 @@
 #include <lua5.1/lua.hpp>
 #include <random>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/strings/match.h"
@@ -130,6 +131,15 @@ TEST_CASE("script: the replaced library functions return the results of the orig
   CHECK(evaluate(R"(return cjson.encode('a"\1/b'))") == "$14\r\n\"a\\\"\\u0001\\/b\"\r\n");
 }
 
+TEST_CASE("script: the order of keys that are tables does not depend on the arena's address") {
+  const char* const source =
+      "local t, order = {}, {} for i = 1, 100 do t[{}] = i end "
+      "for _, i in pairs(t) do order[#order + 1] = i end return order";
+  std::string on_other_thread;
+  std::thread([&] { on_other_thread = evaluate(source); }).join();
+  CHECK(evaluate(source) == on_other_thread);
+}
+
 TEST_CASE("script: calls that crash the Lua libraries fail or return a result") {
   const std::pair<const char*, const char*> cases[] = {
       {"return unpack({}, 0, 2^31 - 1)", "too many results"},
@@ -142,7 +152,8 @@ TEST_CASE("script: calls that crash the Lua libraries fail or return a result") 
       {"local function f(s) return (s:gsub('.', f)) end return f('a')", "stack overflow"},
       {"error({})", "unknown error"},
       {"\x1bLuaQ", "precompiled code"},
-      {"return tostring({}) .. tostring(pcall)", "tablefunction"},
+      {"return tostring(pcall)", "function: 0x0000"},
+      {"return tostring(tostring({}) == tostring({}))", "false"},
       {"return string.dump(function() end)", "attempt to call"}};
   for (const auto& each : cases)
     CHECK_MESSAGE(absl::StrContains(evaluate(each.first), each.second), std::string(each.first));

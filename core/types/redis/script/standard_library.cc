@@ -1,7 +1,9 @@
 // The standard libraries of the sandbox. This file removes the functions that access the host or
 // load code, and replaces those that could crash a node, run unchecked, or reveal an address.
 #include <algorithm>
+#include <array>
 #include <cmath>
+#include <cstdio>
 #include <string>
 
 #include "core/base/split_mix.h"
@@ -91,10 +93,14 @@ int unpack_table(lua_State* lua) {
   return int(count);
 }
 
+// The offset in the arena identifies an object as well as its address would.
 int to_string_without_address(lua_State* lua) {
   luaL_checkany(lua, 1);
   if (!lua_topointer(lua, 1) || luaL_getmetafield(lua, 1, "__tostring")) return call_original(lua);
-  lua_pushstring(lua, luaL_typename(lua, 1));
+  const auto offset = unsigned(Sandbox::of(lua).arena.offset_of(lua_topointer(lua, 1)));
+  std::array<char, 32> text{};
+  std::snprintf(text.data(), text.size(), "%s: 0x%08x", luaL_typename(lua, 1), offset);
+  lua_pushstring(lua, text.data());
   return 1;
 }
 
