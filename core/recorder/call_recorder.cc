@@ -11,7 +11,7 @@
 namespace vordb::recorder {
 
 CallRecorder::CallRecorder(Env& env, RecordSink* sink)
-    : inner_(env), sink_(sink), env_{env.clock,     *this,     *this,           *this,
+    : inner_(env), sink_(sink), env_{*this,         *this,     *this,           *this,
                                      env.telemetry, env.knobs, env.fault_points} {}
 
 // One large value must not occupy memory for the lifetime of the process.
@@ -32,6 +32,7 @@ Env& CallRecorder::write_call(RecordKind kind, const T&... arguments) {
   buffer_.write_number(now.monotonic_us - std::exchange(position_.monotonic_us, now.monotonic_us));
   (encode_fields(arguments, buffer_), ...);
   ++position_.calls;
+  cpu_ = {};
   sink_->append(buffer_.bytes());
   clear_buffer();
   return env_;
@@ -71,6 +72,13 @@ Env& CallRecorder::record_call(const ClusterChange& change) {
 }
 Env& CallRecorder::record_call(const DiskEvent& event) {
   return write_call(RecordKind::kDiskEvent, event);
+}
+
+uint64_t CallRecorder::cpu_us() {
+  const uint64_t now_us = inner_.clock.cpu_us();
+  ++cpu_.number;
+  if (std::exchange(cpu_.cpu_us, now_us) != now_us) write_result(RecordKind::kCpuTime, cpu_);
+  return now_us;
 }
 
 void CallRecorder::send(NodeNumber to, const pb::PeerMessage& message) {

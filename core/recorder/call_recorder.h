@@ -24,7 +24,7 @@ class RecordSink {
   virtual void append(std::string_view record) = 0;
 };
 
-class CallRecorder final : private Network, private Disk, private Random {
+class CallRecorder final : private Clock, private Network, private Disk, private Random {
  public:
   // `env` and `sink` must outlive the recorder. `sink` may be null.
   CallRecorder(Env& env, RecordSink* sink);
@@ -56,6 +56,10 @@ class CallRecorder final : private Network, private Disk, private Random {
   void hash_output(char tag, const T&... values);
   void clear_buffer();
 
+  uint64_t wall_ms() override { return inner_.clock.wall_ms(); }
+  uint64_t monotonic_us() override { return inner_.clock.monotonic_us(); }
+  uint64_t cpu_us() override;
+
   void send(NodeNumber to, const pb::PeerMessage& message) override;
   void send_all(std::span<const NodeNumber> to, const pb::PeerMessage& message) override;
   void send_to(std::string_view address, const pb::PeerMessage& message) override;
@@ -83,6 +87,7 @@ class CallRecorder final : private Network, private Disk, private Random {
   RecordSink* sink_;
   Env env_;
   CallPosition position_;
+  CpuReading cpu_;  // the latest one in the current call
   ByteWriter buffer_;
   bool is_replying_ = false;
 };

@@ -58,8 +58,8 @@ const char* to_string(RecordKind kind) {
       "change_cluster", "on_disk",    "tick",          "end_turn",
       "random",         "read",       "read_at_start", "commit_at_start",
       "open_snapshot",  "free_space", "backlog",       "has_corruption",
-      "position"};
-  static_assert(std::size(kNames) == size_t(RecordKind::kPosition) + 1);
+      "position",       "cpu_us"};
+  static_assert(std::size(kNames) == size_t(RecordKind::kCpuTime) + 1);
   return size_t(kind) < std::size(kNames) ? kNames[size_t(kind)] : "unknown";
 }
 
@@ -80,7 +80,7 @@ uint64_t schema_hash() {
     Shard::add_checkpoint_schema(schema);
     add_schema<std::tuple<SegmentHeader, CallArguments, ReadRequest, ReadResult, DiskBacklog, Batch,
                           ClientReply, ClusterChangeReply, PeerDirectory>>(schema);
-    for (int kind = 0; kind <= int(RecordKind::kPosition); ++kind)
+    for (int kind = 0; kind <= int(RecordKind::kCpuTime); ++kind)
       schema.add(std::string_view(to_string(RecordKind(kind))));
     return schema.digest().first;
   }();

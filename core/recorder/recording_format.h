@@ -73,9 +73,18 @@ enum class RecordKind : uint8_t {
   kBacklog,
   kHasCorruption,
   kPosition,
+  // A CpuReading. A script reads the CPU time millions of times, so only changes are recorded.
+  kCpuTime,
 };
 inline bool is_call(RecordKind kind) { return kind <= RecordKind::kEndTurn; }
 const char* to_string(RecordKind kind);
+
+// Before the first CpuReading of a call, the CPU time is 0.
+struct CpuReading {
+  uint64_t number = 0;  // counts the calls of Clock::cpu_us() within the shard's call, from 1
+  uint64_t cpu_us = 0;
+  VORDB_FIELDS(CpuReading, number, cpu_us)
+};
 
 // A point between two calls.
 struct CallPosition {

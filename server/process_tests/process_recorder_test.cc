@@ -14,6 +14,8 @@
 #include "core/env/testing/null_env.h"
 #include "core/recorder/recorded_call.h"
 #include "core/shard/testing/shard_harness.h"
+#include "core/types/redis/commands/resp.h"
+#include "core/types/redis/data/key_layout.h"
 #include "io/access/secret_file.h"
 #include "io/recorder/flight_recorder.h"
 #include "io/testing/memory_log.h"
@@ -43,7 +45,9 @@ class RecordedShard final : Clock, NullNetwork, Random, NullTelemetry {
   ~RecordedShard() override { finish_checkpoint(); }
 
   ClientReply execute(Operation operation, const std::string& key, const std::string& value = "") {
-    ClientRequest request{.operation = operation, .key = key, .value = value};
+    return execute({.operation = operation, .key = key, .value = value});
+  }
+  ClientReply execute(ClientRequest request) {
     Env& env = recorder_.record_call(request);
     shard_.submit(std::move(request), env);
     settle();
@@ -86,10 +90,12 @@ class RecordedShard final : Clock, NullNetwork, Random, NullTelemetry {
 
   uint64_t wall_ms() override { return 1'800'000'000'000 + now_us_ / 1000; }
   uint64_t monotonic_us() override { return now_us_; }
+  uint64_t cpu_us() override { return ++cpu_readings_ / 10 * 4000; }
   uint64_t next() override { return random_(); }
   void reply(ClientId, ClientReply&& reply) override { last_reply_ = std::move(reply); }
 
   uint64_t now_us_ = 1'000'000;
+  uint64_t cpu_readings_ = 0;
   std::mt19937_64 random_;
   ClientReply last_reply_;
   Env env_{*this, *this, disk, *this, *this};
@@ -163,6 +169,28 @@ TEST_CASE("recorder: the window stays within its size, and replays across a chec
   // As if the node had crashed while it deleted the older segment.
   fs::remove(files_of(current, ".checkpoint").front());
   CHECK(replay(current, 0)["last_call"] == result["last_call"]);
+}
+
+TEST_CASE("recorder: scripts that depend on the CPU time or on addresses replay identically") {
+  const TempDir dir;
+  {
+    RecordedShard shard(dir.path(), kWindowBytes);
+    shard.execute({.operation = Operation::kRedisOpen, .bucket = "redis-0"});
+    const auto evaluate = [&](std::string_view source) {
+      const ClientReply reply =
+          shard.execute({.operation = Operation::kRedisWrite,
+                         .bucket = "redis-0",
+                         .key = redis::stored_key(""),
+                         .value = redis::encode_command(redis::ArgumentList{"eval", source, "0"})});
+      return reply.value + reply.error.message;
+    };
+    CHECK(evaluate("while true do end").find("CPU time") != std::string::npos);
+    CHECK(evaluate("local t, order = {}, '' for i = 1, 99 do t[{}] = i end "
+                   "for _, i in pairs(t) do order = order .. i end return order")
+              .starts_with("$189"));
+    shard.advance(1000);
+  }
+  replay(dir.path() + "/current", 0);
 }
 
 TEST_CASE("recorder: a failed assertion and a segmentation fault recur in the replay") {

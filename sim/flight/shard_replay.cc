@@ -106,6 +106,7 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
   // Returns false if the replay is to end.
   bool replay_calls(const RecordedSegment& segment) {
     records_ = segment.records;
+    peeked_at_ = nullptr;
     while (const std::optional<std::string_view> record = recorder::read_frame(records_)) {
       RecordedCall call = read_call(*record);
       if (!observer_->before_call(call, *shard_)) return false;
@@ -146,6 +147,7 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
       throw different_outputs();
     position_ = next;
     kind_ = kind;
+    cpu_ = {};
     RecordedCall call{next.calls, {next.wall_ms, next.monotonic_us}};
     decode_alternative(record, uint64_t(kind), call.arguments);
     if (!record.ok())
@@ -211,6 +213,18 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
 
   uint64_t wall_ms() override { return position_.wall_ms; }
   uint64_t monotonic_us() override { return position_.monotonic_us; }
+  uint64_t cpu_us() override {
+    // The next record may be large, so it is decoded only once.
+    if (std::exchange(peeked_at_, records_.data()) != records_.data()) {
+      std::string_view rest = records_;
+      ByteReader record(recorder::read_frame(rest).value_or(std::string_view()));
+      const bool is_reading = decode_as<RecordKind>(record) == RecordKind::kCpuTime;
+      next_cpu_number_ = is_reading ? decode_as<recorder::CpuReading>(record).number : 0;
+    }
+    if (++cpu_.number == next_cpu_number_)
+      cpu_ = read_result<recorder::CpuReading>(RecordKind::kCpuTime);
+    return cpu_.cpu_us;
+  }
   uint64_t next() override { return read_result<uint64_t>(RecordKind::kRandom); }
 
   void send(NodeNumber to, const pb::PeerMessage& message) override {
@@ -269,6 +283,9 @@ class ShardReplay final : Clock, Network, Disk, Random, Telemetry {
   std::optional<Shard> shard_;  // nullopt: a checkpoint is needed
   std::optional<DiskContract> disk_;
   std::string_view records_;
+  recorder::CpuReading cpu_;              // the latest one in the current call
+  const char* peeked_at_ = nullptr;       // the record that `next_cpu_number_` is from
+  uint64_t next_cpu_number_ = 0;          // 0 if that record is no CpuReading
   CallPosition position_;                 // of the current call
   RecordKind kind_ = RecordKind::kStart;  // of the current call
 };
