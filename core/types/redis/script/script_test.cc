@@ -140,6 +140,16 @@ TEST_CASE("script: the order of keys that are tables does not depend on the aren
   CHECK(evaluate(source) == on_other_thread);
 }
 
+TEST_CASE("script: random numbers use seeds and bounds beyond 32 bits") {
+  const auto draw = [](const char* seed) {
+    return evaluate(concat({"math.randomseed(", seed, ") return math.random(1000000)"}));
+  };
+  CHECK(draw("1798236697895") == draw("1798236697895"));
+  CHECK(draw("1798236697895") != draw("1798236697896"));
+  CHECK(draw("1.7e18") != draw("1.8e18"));
+  CHECK(evaluate("return math.random(2^40, 2^40)") == ":1099511627776\r\n");
+}
+
 TEST_CASE("script: calls that crash the Lua libraries fail or return a result") {
   const std::pair<const char*, const char*> cases[] = {
       {"return unpack({}, 0, 2^31 - 1)", "too many results"},

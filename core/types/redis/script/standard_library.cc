@@ -2,6 +2,7 @@
 // load code, and replaces those that could crash a node, run unchecked, or reveal an address.
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cmath>
 #include <cstdio>
 #include <string>
@@ -188,6 +189,12 @@ int sort_table(lua_State* lua) {
 
 // ---- math and bit
 
+// Like check_int(), for all integers that a number can represent exactly.
+int64_t check_wide_int(lua_State* lua, int index) {
+  const double number = luaL_checknumber(lua, index);
+  return std::isnan(number) ? 0 : int64_t(std::clamp(number, -0x1p53, 0x1p53));
+}
+
 int random_number(lua_State* lua) {
   const uint64_t bits = split_mix(Sandbox::of(lua).random_state);
   const int arguments = lua_gettop(lua);
@@ -196,15 +203,16 @@ int random_number(lua_State* lua) {
     lua_pushnumber(lua, double(bits >> 11) * 0x1p-53);
     return 1;
   }
-  const int64_t low = arguments == 2 ? check_int(lua, 1) : 1;
-  const int64_t high = check_int(lua, arguments);
+  const int64_t low = arguments == 2 ? check_wide_int(lua, 1) : 1;
+  const int64_t high = check_wide_int(lua, arguments);
   luaL_argcheck(lua, low <= high, arguments, "interval is empty");
   lua_pushnumber(lua, double(low + int64_t(bits % uint64_t(high - low + 1))));
   return 1;
 }
 
 int seed_random(lua_State* lua) {
-  Sandbox::of(lua).random_state = uint64_t(check_int(lua, 1));
+  // Every bit counts, because seeds are often times in milliseconds or nanoseconds.
+  Sandbox::of(lua).random_state = std::bit_cast<uint64_t>(std::trunc(luaL_checknumber(lua, 1)));
   return 0;
 }
 
