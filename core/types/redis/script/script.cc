@@ -129,26 +129,39 @@ int replicate_commands(lua_State* lua) {
   return 1;
 }
 
+// Replicas must not differ, so every write is replicated whatever the flags.
+int set_replication(lua_State* lua) {
+  if (lua_gettop(lua) != 1) return raise_error(lua, "ERR redis.set_repl() requires one argument.");
+  const double flags = lua_tonumber(lua, 1);
+  if (flags >= 0 && flags <= 3) return 0;
+  return raise_error(
+      lua, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
+}
+
 void define_globals(lua_State* lua, RedisLibrary& library, const ScriptInvocation& script) {
-  lua_createtable(lua, 0, 16);
+  lua_createtable(lua, 0, 32);
   const luaL_Reg functions[] = {
       {"call", redis_call},         {"pcall", redis_pcall},
       {"error_reply", error_reply}, {"status_reply", status_reply},
       {"sha1hex", hash_string},     {"setresp", set_protocol},
-      {"log", discard_log_message}, {"replicate_commands", replicate_commands}};
+      {"log", discard_log_message}, {"replicate_commands", replicate_commands},
+      {"set_repl", set_replication}};
   for (const luaL_Reg& function : functions) {
     library.push_function(lua, function.func);
     lua_setfield(lua, -2, function.name);
   }
-  int level = 0;
-  for (const char* name : {"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"}) {
-    lua_pushnumber(lua, level++);
+  const std::pair<const char*, int> constants[] = {
+      {"LOG_DEBUG", 0},  {"LOG_VERBOSE", 1},
+      {"LOG_NOTICE", 2}, {"LOG_WARNING", 3},
+      {"REPL_NONE", 0},  {"REPL_AOF", 1},
+      {"REPL_SLAVE", 2}, {"REPL_REPLICA", 2},
+      {"REPL_ALL", 3},   {"REDIS_VERSION_NUM", kRedisVersionNumber}};
+  for (const auto& [name, value] : constants) {
+    lua_pushnumber(lua, value);
     lua_setfield(lua, -2, name);
   }
   push_string(lua, kRedisVersion);
   lua_setfield(lua, -2, "REDIS_VERSION");
-  lua_pushnumber(lua, kRedisVersionNumber);
-  lua_setfield(lua, -2, "REDIS_VERSION_NUM");
   lua_setglobal(lua, "redis");
   for (const auto& [name, values] :
        {std::pair{"KEYS", script.keys}, std::pair{"ARGV", script.arguments}}) {

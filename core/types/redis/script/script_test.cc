@@ -150,6 +150,11 @@ TEST_CASE("script: random numbers use seeds and bounds beyond 32 bits") {
   CHECK(evaluate("return math.random(2^40, 2^40)") == ":1099511627776\r\n");
 }
 
+TEST_CASE("script: redis.set_repl() checks its flags") {
+  CHECK(evaluate("redis.set_repl(redis.REPL_NONE) return redis.REPL_ALL") == ":3\r\n");
+  CHECK(absl::StrContains(evaluate("redis.set_repl(4)"), "Invalid replication flags"));
+}
+
 TEST_CASE("script: calls that crash the Lua libraries fail or return a result") {
   const std::pair<const char*, const char*> cases[] = {
       {"return unpack({}, 0, 2^31 - 1)", "too many results"},
