@@ -36,6 +36,7 @@ crdt::Payload any_payload() {
   payload.instance = Hlc{any_uint64()};
   payload.is_tombstone = boolean();
   payload.deleted_at = Hlc{any_uint64()};
+  payload.added_at = Hlc{any_uint64()};
   payload.value = any_bytes(40);
   return payload;
 }

@@ -44,7 +44,8 @@ VersionVector Entry::full_context() const {
 Hlc Entry::highest_hlc() const {
   Hlc highest = baseline.reset_hlc;
   for (const LiveDot& l : live)
-    highest = std::max({highest, l.payload.hlc, l.payload.instance, l.payload.deleted_at});
+    highest = std::max(
+        {highest, l.payload.hlc, l.payload.instance, l.payload.deleted_at, l.payload.added_at});
   return highest;
 }
 

@@ -49,10 +49,12 @@ struct Payload {
   // Redis tombstones, which keep the `hlc` of the write that they delete: the time of the deletion.
   // Instances that are created later do not inherit the expiration time (R2).
   Hlc deleted_at;
+  // Hash fields and their subtotals: the time at which the field was added to the hash (R10).
+  Hlc added_at;
   std::string value;  // registers; Redis strings and hash fields
   auto operator<=>(const Payload&) const = default;
   VORDB_FIELDS(Payload, hlc, expires_at_ms, counter_epoch, instance, p, n, is_tombstone, deleted_at,
-               value)
+               added_at, value)
 };
 
 struct LiveDot {

@@ -140,6 +140,7 @@ void to_pb(const Entry& from, pb::Entry* to) {
     out->set_counter_epoch(l.payload.counter_epoch);
     out->set_instance(l.payload.instance.word);
     out->set_deleted_at(l.payload.deleted_at.word);
+    out->set_added_at(l.payload.added_at.word);
     set_totals(l.payload, out);
   }
   to_pb(from.context, to->mutable_context());
@@ -167,6 +168,7 @@ absl::Status from_pb(const pb::Entry& from, Entry* to) {
     live.payload.counter_epoch = l.counter_epoch();
     live.payload.instance = Hlc{l.instance()};
     live.payload.deleted_at = Hlc{l.deleted_at()};
+    live.payload.added_at = Hlc{l.added_at()};
     get_totals(l, &live.payload);
     to->live.push_back(std::move(live));
   }
@@ -247,6 +249,7 @@ namespace {
 void write_live(const LiveDot& live, MessageWriter& out) {
   const crdt::Payload& payload = live.payload;
   check_totals(payload);
+  out.write_fixed64(13, payload.added_at.word);
   out.write_fixed64(12, payload.deleted_at.word);
   out.write_fixed64(11, payload.instance.word);
   out.write_uint64(10, uint64_t(payload.n >> 64));

@@ -67,10 +67,9 @@ PUBLISH key value; PUBSUB NUMSUB [key]; PING [value]; ECHO value; NOSUCH [value]
 COMMAND GETKEYS MSET key value key value; FUNCTION FLUSH; EXEC; DISCARD
 """
 TEMPLATES = [part.split() for line in TEMPLATES.splitlines() for part in line.split(";") if part]
-UNORDERED = {"KEYS", "SMEMBERS", "SRANDMEMBER", "SPOP", "SINTER", "SUNION", "SDIFF", "HKEYS", "HVALS", "HRANDFIELD",
-             "HGETALL", "SCAN", "SSCAN", "HSCAN"}
+UNORDERED = {"KEYS", "SMEMBERS", "SRANDMEMBER", "SPOP", "SINTER", "SUNION", "SDIFF", "HRANDFIELD", "SCAN", "SSCAN"}
 SCRIPTED = {"GET", "SET", "GETDEL", "APPEND", "INCR", "TYPE", "EXPIREAT", "SADD", "SREM", "SCARD", "SMISMEMBER", "HSET",
-            "HMGET", "HDEL", "HINCRBY", "HLEN"}
+            "HMGET", "HDEL", "HINCRBY", "HLEN", "HKEYS"}
 RELATIVE_TIMES = {"TTL": 1, "EXPIRETIME": 1, "PTTL": 1000, "PEXPIRETIME": 1000}
 
 
@@ -108,11 +107,11 @@ def normalize(command, reply):
         return reply
     if name in ("RANDOMKEY", "SRANDMEMBER", "HRANDFIELD") and command[2:3] != [100]:
         return kind, len(content) if isinstance(content, list) else "any"
-    if name.endswith("SCAN"):
-        return kind, [content[0], normalize(["HGETALL" if name == "HSCAN" else "KEYS"], content[1])]
+    if name in ("SCAN", "SSCAN"):
+        return kind, [content[0], normalize(["KEYS"], content[1])]
     if name not in UNORDERED:
         return reply
-    is_flat_map = (name == "HGETALL" or "WITHVALUES" in command) and content and content[0][0] == "$"
+    is_flat_map = "WITHVALUES" in command and content and content[0][0] == "$"
     return kind, sorted(zip(content[::2], content[1::2]) if is_flat_map else content)
 
 
@@ -137,7 +136,8 @@ def flatten(batch, replies):
 class CompatibilityTest(RedisTest):
     def setUp(self):
         super().setUp()
-        self.redis_port = self.start_redis()
+        # With a longer value, Redis would lose the order of a hash's fields.
+        self.redis_port = self.start_redis("--hash-max-listpack-value", 100_000)
         info = self.connect(self.redis_port).call("INFO", "server").decode()
         if "redis_version:7.0." not in info:
             self.skipTest("the replies of Redis 7.0 are the reference")

@@ -237,9 +237,12 @@ void RedisLoader::plan_scan(RedisLoad& load, const redis::KeyView& key, bool is_
           {.begin = begin, .end = all_end, .since = since, .skips_removed = is_write});
     }
   } else if (selection.scan == MemberScan::kPage) {
+    // A hash that is listed in insertion order must not be split by the COUNT of HSCAN (R10).
+    const bool is_ordered = type == redis::Type::kHash && key.size() <= redis::kMaxOrderedFields;
+    const uint32_t limit = is_ordered ? redis::kMaxPageMembers : selection.limit;
     // Expired members are included, because another owner may know of a later expiry.
     if (key.has_members_since(type, key.replaced_before()))
-      load.fetches.push_back({begin, type_end, selection.limit, key.replaced_before()});
+      load.fetches.push_back({begin, type_end, limit, key.replaced_before()});
   } else if (key.type() == type) {
     // A sample starts at the random subkey `begin` and wraps around. Its limit includes
     // kSampleSlack spare members. If the key is small enough, it is read whole instead.

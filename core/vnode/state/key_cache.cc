@@ -30,7 +30,7 @@ bool can_pack(const crdt::Entry& entry) {
     return false;
   const crdt::Payload& payload = entry.live[0].payload;
   return payload.counter_epoch == 0 && payload.instance == Hlc{} && payload.deleted_at == Hlc{} &&
-         payload.p == 0 && payload.n == 0;
+         payload.added_at == Hlc{} && payload.p == 0 && payload.n == 0;
 }
 
 void pack(std::string_view key, const crdt::Entry& entry, bool is_redis, std::string& buffer) {

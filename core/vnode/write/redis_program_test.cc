@@ -102,4 +102,25 @@ TEST_CASE_FIXTURE(Owners, "redis programs: a script reads many fields without a 
   }
 }
 
+TEST_CASE_FIXTURE(Owners, "redis programs: a small hash is listed in insertion order (R10)") {
+  const auto words = [&](std::string_view commands, NodeNumber node = 1) {
+    std::string text = reply(commands, node);
+    std::erase_if(text, [](char c) { return c < 'a'; });
+    return text;
+  };
+  run(1, "HSET k a 1 b 1 c 1 a 2;HINCRBY k d 1");
+  run(1, "HSET k e 1");
+  CHECK(words("HGETALL k") == "abcde");
+  run(1, "HSET k d 1 b 1;HINCRBY k a 1;HINCRBYFLOAT k c 1");
+  CHECK(words("HKEYS k") == "abcde");
+  run_everywhere(1, "HDEL k a b;HSET k b 1;HINCRBY k a 1");
+  CHECK(words("HSCAN k 0 COUNT 1") == "cdeba");
+  CHECK(words(eval("return redis.call('hgetall', 'k')")) == "cdeba");
+  // Of two concurrent additions of a field, the earlier one determines its position.
+  run(1, "HSET k y 1");
+  run(2, "HSET k x 1;HINCRBY k y 1");
+  harness.deliver_all();
+  for (const NodeNumber node : kNodes) CHECK(words("HKEYS k", node) == "cdebayx");
+}
+
 }  // namespace vordb::sim::redis_program_test

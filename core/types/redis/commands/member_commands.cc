@@ -33,6 +33,18 @@ bool put_member(KeyCall& call, size_t index, std::string_view value) {
   return is_new;
 }
 
+// Returns the loaded members from the subkey `begin` on, in the order of a reply (R10).
+std::vector<std::string_view> listed_members(const KeyView& key, std::string_view begin) {
+  std::vector<std::string_view> members = key.members(begin);
+  if (key.type() != Type::kHash || members.size() > kMaxOrderedFields) return members;
+  std::vector<std::pair<std::optional<Hlc>, std::string_view>> fields;
+  fields.reserve(members.size());
+  for (const std::string_view field : members) fields.emplace_back(key.added_at(field), field);
+  std::sort(fields.begin(), fields.end());
+  for (size_t i = 0; i < fields.size(); ++i) members[i] = fields[i].second;
+  return members;
+}
+
 // Returns `count` distinct members in random order, or all that are loaded if there are fewer.
 std::vector<std::string_view> pick_members(KeyCall& call, uint64_t count) {
   std::vector<std::string_view> members = call.key.members();
@@ -97,7 +109,7 @@ void remove(KeyCall& call) {
 // One page of SMEMBERS, HKEYS, HVALS or HGETALL.
 void list(KeyCall& call) {
   if (!check_member_type(call)) return;
-  const std::vector<std::string_view> members = call.key.members(call.context.page_begin);
+  const std::vector<std::string_view> members = listed_members(call.key, call.context.page_begin);
   const std::string_view name = call.command.name;
   if (name == "hgetall") {
     call.out.map(members.size());
@@ -120,7 +132,7 @@ void scan(KeyCall& call) {
   if (call.key.exists()) {
     const ScanOptions options = parse_scan_options(call.args.subspan(3), /*allows_type=*/false);
     if (!options.error.empty()) return call.out.error(options.error);
-    members = call.key.members(position_begin(call.key.type(), uint32_t(*cursor)));
+    members = listed_members(call.key, position_begin(call.key.type(), uint32_t(*cursor)));
     GlobMatcher& glob = call.context.glob;
     std::erase_if(members, [&](std::string_view member) {
       return !glob.matches(options.pattern, name_of(member));

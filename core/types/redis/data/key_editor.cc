@@ -51,7 +51,14 @@ std::span<const KeyEditor::Change> KeyEditor::finish() {
 
 void KeyWriter::begin_next_command() {
   editor_.update_summary();
-  hlc_ = Hlc{std::min(hlc_.word + 1, Hlc::kMaxWord)};
+  hlc_ = Hlc{std::min(hlc().word + 1, Hlc::kMaxWord)};
+  added_fields_ = 0;
+}
+
+Hlc KeyWriter::assign_added_at(const KeyView& key, std::string_view field) {
+  if (const std::optional<Hlc> added_at = key.added_at(field)) return *added_at;
+  ++added_fields_;
+  return hlc();
 }
 
 // A purge assumes that the write which sets an expiration time precedes that time (R5).
@@ -141,7 +148,10 @@ void KeyWriter::set_member(const KeyView& key, std::string_view member, std::str
   if (!key.exists()) delete_expiry();
   crdt::Payload payload;
   payload.instance = instance_for(key);
-  if (type_of(member) == Type::kHash) payload.hlc = hlc_;
+  if (type_of(member) == Type::kHash) {
+    payload.hlc = hlc_;
+    payload.added_at = assign_added_at(key, member);
+  }
   payload.value = value;
   replace(member, std::move(payload));
   reset_subtotals(member);
@@ -208,6 +218,7 @@ bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t a
     totals = continued->live.back().payload;
     entry.baseline = continued->baseline;
   }
+  if (type == Type::kHash) totals.added_at = assign_added_at(key, prefix);
   // `p` sums the increments and `n` the decrements. An increment of 0 adds 1 to both, because it
   // must still create the key. The negation is unsigned, so that INT64_MIN does not overflow.
   totals.p += amount == 0 ? 1 : uint64_t(std::max<int64_t>(amount, 0));

@@ -72,7 +72,7 @@ class KeyWriter {
 
   const KeyState& state() const { return editor_.state(); }
   // The highest timestamp used so far.
-  Hlc hlc() const { return hlc_; }
+  Hlc hlc() const { return Hlc{std::min(hlc_.word + added_fields_, Hlc::kMaxWord)}; }
   // Call between the commands of a transaction, which need distinct timestamps.
   void begin_next_command();
 
@@ -114,6 +114,8 @@ class KeyWriter {
  private:
   Hlc instance_for(const KeyView& key) const { return key.exists() ? key.instance() : hlc_; }
   Hlc prepare_cutoff(const KeyView& key);
+  // Returns the time at which the field was added, or the next unused timestamp if it is absent.
+  Hlc assign_added_at(const KeyView& key, std::string_view field);
   void delete_expiry();
   uint64_t clamp_expiry_to_now(uint64_t time_ms) const;
   // Returns an empty entry that supersedes all writes in the current entry at `subkey`.
@@ -129,6 +131,7 @@ class KeyWriter {
   const crdt::VnodeClock& clock_;
   const crdt::Dot dot_;
   Hlc hlc_;
+  uint64_t added_fields_ = 0;  // by the current command; each takes a timestamp after `hlc_`
   const bool are_predecessors_sealed_;
   bool has_removed_key_ = false;
   bool uses_tombstones_ = false;

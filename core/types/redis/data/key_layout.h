@@ -27,6 +27,8 @@ namespace vordb::redis {
 inline constexpr size_t kMaxKeyBytes = 65'000;
 inline constexpr size_t kMaxMemberBytes = 1'000'000;  // set elements and hash field names
 inline constexpr size_t kMaxValueBytes = 8'000'000;
+// A hash of up to this many fields is listed in insertion order (R10 in docs/internals/redis.md).
+inline constexpr size_t kMaxOrderedFields = 128;
 
 // If instances of different types have the same timestamp, the higher enumerator wins.
 enum class Type : uint8_t { kNone, kHash, kSet, kString };

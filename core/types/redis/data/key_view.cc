@@ -157,6 +157,18 @@ std::optional<Value> KeyView::member(std::string_view member) const {
   return add_subtotals(type, latest ? &latest->value : nullptr, entries);
 }
 
+std::optional<Hlc> KeyView::added_at(std::string_view field) const {
+  std::optional<Hlc> earliest;
+  for (const KeyEntry& e : entries_with_prefix(state_, field)) {
+    if (is_subtotal(e.subkey) && !crdt::is_counter_present(*e.entry)) continue;
+    for (const crdt::LiveDot& live : e.entry->live) {
+      if (!is_obsolete(Type::kHash, live.payload.instance))
+        earliest = std::min(earliest.value_or(live.payload.added_at), live.payload.added_at);
+    }
+  }
+  return earliest;
+}
+
 std::vector<std::string_view> KeyView::members(std::string_view begin) const {
   std::vector<std::string_view> found;
   if (type_ != Type::kSet && type_ != Type::kHash) return found;

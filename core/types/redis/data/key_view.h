@@ -67,6 +67,8 @@ class KeyView {
   // Returns the value of a hash field, an empty value for a set element, or nullopt if the member
   // is absent. `member` is a member_subkey(), and the member's entries must be loaded.
   std::optional<Value> member(std::string_view member) const;
+  // Returns the time at which a hash field was added, or nullopt if it is absent (R10).
+  std::optional<Hlc> added_at(std::string_view field) const;
   // Returns the subkeys of the loaded members that are visible, starting at the subkey `begin`.
   std::vector<std::string_view> members(std::string_view begin = {}) const;
 
