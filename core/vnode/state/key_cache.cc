@@ -1,5 +1,6 @@
 #include "core/vnode/state/key_cache.h"
 
+#include <algorithm>
 #include <cstring>
 #include <type_traits>
 #include <utility>
@@ -74,6 +75,9 @@ std::shared_ptr<KeyState> unpack(std::string_view buffer) {
 // 14/16).
 constexpr size_t kAllocationBytes = 16;
 constexpr size_t kIndexBytes = 27;
+// One absent key is kept per this many bytes of capacity, so they take about 1% of it.
+constexpr uint64_t kCapacityPerAbsentKey = 16 << 10;
+constexpr uint64_t kMinAbsentKeys = 64;
 
 }  // namespace
 
@@ -170,7 +174,19 @@ void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key, const c
     slot.buffer = std::string(key);
   }
   slot.state = std::move(state);
+  if (slot.state && slot.state->entries.empty()) record_absent_key(hash);
   if (bytes_ > capacity_bytes_) evict_for(0);
+}
+
+void KeyCache::record_absent_key(uint64_t hash) {
+  absent_keys_.push_back(hash);
+  if (absent_keys_.size() <= std::max(capacity_bytes_ / kCapacityPerAbsentKey, kMinAbsentKeys))
+    return;
+  const auto oldest = index_->find(absent_keys_.front());
+  absent_keys_.pop_front();
+  if (oldest == index_->end()) return;
+  const std::shared_ptr<KeyState>& state = slot(oldest->second).state;
+  if (state && state->entries.empty()) release(oldest->second);
 }
 
 bool KeyCache::update(uint64_t hash, BucketId bucket, std::string_view key, std::string_view subkey,

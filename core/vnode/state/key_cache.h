@@ -8,11 +8,13 @@
 // key and unpacked for each reader. Other states are shared with readers.
 //
 // Eviction uses the CLOCK algorithm (Corbato, 1968). Keys are indexed by their 64-bit ring hash, so
-// only one of two colliding keys can be cached at a time.
+// only one of two colliding keys can be cached at a time. Absent keys, such as those that have
+// expired, are unlimited in number, so they get only a small share of the capacity.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -119,6 +121,7 @@ class KeyCache {
            bool is_redis, std::shared_ptr<KeyState> state);
   void release(uint32_t index);
   void evict_for(uint64_t bytes);
+  void record_absent_key(uint64_t hash);
 
   uint64_t capacity_bytes_;
   uint64_t bytes_ = 0;
@@ -128,10 +131,11 @@ class KeyCache {
   size_t slot_count_ = 0;
   std::vector<Cow<Page>> pages_;
   std::vector<uint32_t> free_slots_;
+  std::deque<uint64_t> absent_keys_;  // the latest hashes that were cached as absent, oldest first
   Cow<Index> index_;
   UnpackBuffer unpack_buffer_;
   VORDB_FIELDS(KeyCache, capacity_bytes_, bytes_, hits_, misses_, clock_hand_, slot_count_, pages_,
-               free_slots_, index_, unpack_buffer_)
+               free_slots_, absent_keys_, index_, unpack_buffer_)
 };
 
 }  // namespace vordb

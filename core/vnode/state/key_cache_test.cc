@@ -207,4 +207,17 @@ TEST_CASE("key cache: a key with a value of 100 bytes takes at most 300 bytes") 
   CHECK(cache.bytes() <= 300);
 }
 
+TEST_CASE("key cache: keys that no longer exist do not accumulate") {
+  KeyCache cache(1 << 20);
+  cache.put(0, kBucket, name(0), std::make_shared<KeyState>());
+  cache.update(0, kBucket, name(0), "", entry("created later"));
+  for (uint64_t n = 1; n <= 2000; ++n) {
+    put(cache, n);
+    cache.update(n, kBucket, name(n), "", nullptr);
+  }
+  CHECK(cache.bytes() < 20'000);
+  CHECK(is_cached(cache, 0));
+  CHECK(is_cached(cache, 2000));
+}
+
 }  // namespace key_cache_test
