@@ -85,12 +85,12 @@ Task list_page(Job& job, uint64_t position, uint64_t count, KeyPage* page,
   }
 }
 
-// Like list_page(), but continues until it has a key, an error or the last page.
-Task list_first_keys(Job& job, uint64_t position, uint64_t count, KeyPage* page) {
+// Like list_page(), but continues until it has a key or an error, or has reached `end`.
+Task list_first_keys(Job& job, uint64_t position, uint64_t end, uint64_t count, KeyPage* page) {
   do {
     co_await list_page(job, position, count, page);
     position = page->next;
-  } while (page->keys.empty() && position != 0);
+  } while (page->keys.empty() && position != 0 && position < end);
 }
 
 void keep_matching(std::string_view pattern, KeyPage& page) {
@@ -184,8 +184,10 @@ Task randomkey(Job& job, Arguments) {
   SessionHost& host = job.session.host;
   const uint32_t ring_size = std::max<uint32_t>(host.configuration().ring_size, 1);
   KeyPage page, later;
-  co_await list_first_keys(job, host.random() % ring_size << 40, kCandidates, &page);
-  if (page.keys.empty() && page.error.empty()) co_await list_first_keys(job, 0, kCandidates, &page);
+  const uint64_t start = host.random() % ring_size << 40;
+  co_await list_first_keys(job, start, /*end=*/UINT64_MAX, kCandidates, &page);
+  if (page.keys.empty() && page.error.empty())
+    co_await list_first_keys(job, /*position=*/0, /*end=*/start, kCandidates, &page);
   if (page.next != 0)
     co_await list_page(job, page.next ^ (host.random() & 0xffffff), kCandidates, &later);
   page.keys.insert(page.keys.end(), later.keys.begin(), later.keys.end());

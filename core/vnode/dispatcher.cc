@@ -245,6 +245,7 @@ void Dispatcher::on_configuration_change() {
 void Dispatcher::tick() {
   if (vnode.is_erased() || turn.env.buggify(VnodeFaultPoint::kSkipTick)) return;
   collector().continue_scans();
+  if (lister().take_sweep_request()) sweep();
   // Spreads the work of the next checkpoint over a sync interval.
   if (turn.journal.is_checkpoint_near(turn.env.knobs.vnode, turn.options.sync_interval_ms))
     GroupCommitter(*this).checkpoint();

@@ -13,6 +13,11 @@ namespace vordb::vnode {
 
 namespace {
 
+// Until the next sweep, each listing would skip the same keys again.
+constexpr uint32_t kSkippedKeysBeforeSweep = 256;
+// A sweep slows listings down, so it waits until they have ended.
+constexpr uint8_t kTicksBeforeSweep = 3;
+
 // Bounds the work for one page, even if the bucket consists mostly of deleted or expired keys.
 bool has_reached_work_limit(const ListTask& task, const VnodeKnobs& knobs) {
   return task.scanned_keys - task.keys.size() >= knobs.max_skipped_keys() ||
@@ -121,6 +126,8 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
     reply.more = task.keys.size() >= task.list.limit || !reply.stopped_after.empty();
     if (reply.more || !result->more) break;
   }
+  if (task.scanned_keys - task.keys.size() >= kSkippedKeysBeforeSweep)
+    state_.ticks_until_sweep_ = kTicksBeforeSweep;
   // A batch is readable on disk before its commit event updates the cache. Its keys are evicted, so
   // that a later read cannot return an older state than this listing.
   vnode.uncommitted.for_each_change([&](const Change& change) {

@@ -18,6 +18,10 @@ class KeyLister : Component {
   void begin(KeyList list);
   // Continues the listing that has waited for the disk operation `op`.
   void resume(OpId op, ReadResult& result) { scan(state_.listings_.unpark(op), &result); }
+  // Call at each tick. Returns true once after listings have skipped many expired or deleted keys.
+  bool take_sweep_request() {
+    return state_.ticks_until_sweep_ != 0 && --state_.ticks_until_sweep_ == 0;
+  }
 
  private:
   std::optional<ClientError> admission_error(const KeyList& list);

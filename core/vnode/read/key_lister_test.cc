@@ -39,4 +39,16 @@ TEST_CASE("listing: the clock in the response lacks the writes that the scan has
   CHECK(harness.last_listing.clock_hash == before);
 }
 
+TEST_CASE("listing: skipping many expired keys starts a sweep") {
+  VnodeHarness harness(/*nodes=*/1);
+  for (int i = 0; i < 300; ++i) harness.put(1, std::to_string(i), "v", VnodeHarness::kTtlRegister);
+  harness.run_until_idle(1);
+  harness.advance_time(2 * VnodeHarness::kTtlMs);
+  harness.quiesce();
+  REQUIRE(harness.entry_count(1) == 300);
+  harness.begin_listing(1, /*limit=*/1, VnodeHarness::kTtlRegister);
+  harness.quiesce();
+  CHECK(harness.entry_count(1) == 0);
+}
+
 }  // namespace vordb::sim::key_lister_test

@@ -93,7 +93,8 @@ class ReadState {
   friend class Reader;
   ParkedReads reads_;
   ParkedTasks<ListTask> listings_;
-  VORDB_FIELDS(ReadState, reads_, listings_)
+  uint8_t ticks_until_sweep_ = 0;  // 0: no listing has requested a sweep
+  VORDB_FIELDS(ReadState, reads_, listings_, ticks_until_sweep_)
 };
 
 }  // namespace vordb::vnode
