@@ -100,7 +100,11 @@ void Login::audit_reply_impl(UserId user, Operation operation, const std::string
                              ClientReply* reply) {
   const bool failed = reply->kind == ClientReply::Kind::kError;
   const OperationRow& row = row_of(operation);
-  if (failed && reply->error.code == ErrorCode::kForbidden) {
+  // No user may delete a default bucket, so other credentials would not help.
+  const bool is_protected =
+      operation == Operation::kDeleteBucket &&
+      has_permission(authenticator_.configuration(), user, Permission::kBuckets, bucket);
+  if (failed && reply->error.code == ErrorCode::kForbidden && !is_protected) {
     const bool uses_default_bucket = bucket.empty() && row.is_key_op;
     reply->error =
         reject(user, row.name, uses_default_bucket ? row_of(row.type).default_bucket : bucket,

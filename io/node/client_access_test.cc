@@ -115,6 +115,21 @@ TEST_CASE("access: each HTTP request has its own user, as behind a proxy") {
   CHECK(users == std::vector<UserId>{kAdminUser, kAdminUser, kShop.id, kShop.id});
 }
 
+TEST_CASE("access: a protected bucket does not prompt for credentials") {
+  HttpFixture f;
+  SUBCASE("without authentication") {}
+  SUBCASE("for the anonymous user") { set_users(f, {{22, "anonymous", {}, kShop.grants}}); }
+  RawClient client(f.port);
+  f.thread.run([&] { f.backend.hold_requests = true; });
+  client.send(request("DELETE", "/buckets/__default_lww__"));
+  f.wait_for_requests(1);
+  f.thread.run([&] {
+    f.backend.deliver(f.backend.requests[0].client,
+                      ClientReply::from_error({ErrorCode::kForbidden, Outcome::kRejected, "", ""}));
+  });
+  CHECK(read_http_response(client).status == 403);
+}
+
 TEST_CASE("access: the anonymous user is prompted for credentials if it lacks a permission") {
   HttpFixture f;
   set_users(f, {{22, "anonymous", {}, kWatcher.grants}});
