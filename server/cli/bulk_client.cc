@@ -63,6 +63,17 @@ BulkClient::BulkClient(Cli& cli, int retry_seconds) : cli_(cli), retry_time_(ret
   buckets_ = response.buckets();
 }
 
+bool BulkClient::has_permission(Permission permission, const std::string& bucket) const {
+  const auto& grants = buckets_.grants();
+  // A user without grants sees no bucket, and so can delete none.
+  return grants.empty() || std::any_of(grants.begin(), grants.end(), [&](const std::string& text) {
+           const absl::StatusOr<Grant> grant = parse_grant(text);
+           return grant.ok() && (grant->allows(Permission::kAdmin) ||
+                                 (grant->allows(permission) &&
+                                  (!is_bucket_scoped(permission) || grant->covers(bucket))));
+         });
+}
+
 bool BulkClient::connect() {
   if (connection_) return true;
   absl::StatusOr<io::FrameClient> client =

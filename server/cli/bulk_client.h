@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "core/api/users.h"
 #include "io/tcp/frame_client.h"
 #include "proto/dump.pb.h"
 #include "server/cli/cli.h"
@@ -32,6 +33,8 @@ class BulkClient {
 
   // The bucket list that the constructor fetched. It also has the number of cluster members.
   const pb::BucketsResponse& initial_buckets() const { return buckets_; }
+  // Whether the user had the permission at that time.
+  bool has_permission(Permission permission, const std::string& bucket) const;
 
   // Runs the requests in any order, and calls `handle` once for each.
   void run(const std::vector<pb::Request>& requests, const Handler& handle,

@@ -129,7 +129,9 @@ class Dumper final : RedisKeyReader {
     header.set_created_at(io::SystemClock().wall_ms());
     std::vector<std::string> unmatched = arguments_.buckets;
     for (const pb::BucketConfig& bucket : client_.initial_buckets().buckets()) {
-      if (arguments_.buckets.empty() || std::erase(unmatched, bucket.name()) > 0)
+      // Other permissions, such as `monitor`, also make a bucket visible.
+      if (arguments_.buckets.empty() ? client_.has_permission(Permission::kRead, bucket.name())
+                                     : std::erase(unmatched, bucket.name()) > 0)
         *header.add_buckets() = bucket;
     }
     if (!unmatched.empty()) {

@@ -118,22 +118,11 @@ bool LoadTarget::is_empty(const pb::BucketConfig& bucket) {
   }
 }
 
-bool LoadTarget::has_permission(Permission permission, const std::string& bucket) const {
-  const auto& grants = client_.initial_buckets().grants();
-  // A user without grants sees no bucket, and so can delete none.
-  return grants.empty() || std::any_of(grants.begin(), grants.end(), [&](const std::string& text) {
-           const absl::StatusOr<Grant> grant = parse_grant(text);
-           return grant.ok() && (grant->allows(Permission::kAdmin) ||
-                                 (grant->allows(permission) &&
-                                  (!is_bucket_scoped(permission) || grant->covers(bucket))));
-         });
-}
-
 void LoadTarget::check_permissions(const pb::BucketConfig& bucket) const {
   const bool creates_bucket = !retained_bucket(bucket) || (options_.replace && is_redis(bucket));
   for (const Permission permission :
        {Permission::kRead, Permission::kWrite, Permission::kBuckets}) {
-    if (has_permission(permission, bucket.name()) ||
+    if (client_.has_permission(permission, bucket.name()) ||
         (permission == Permission::kBuckets && !creates_bucket))
       continue;
     const ClientError error = forbidden_error(permission, bucket.name());
@@ -213,7 +202,7 @@ void LoadTarget::check_buckets(const std::vector<BucketLoad>& loads, const std::
 void LoadTarget::check_replicas() {
   const pb::BucketConfig* probed = nullptr;
   for (const auto& [name, bucket] : existing_) {
-    if (has_permission(Permission::kRead, name) &&
+    if (client_.has_permission(Permission::kRead, name) &&
         (!probed || bucket.replication_n() > probed->replication_n()))
       probed = &bucket;
   }
@@ -242,7 +231,7 @@ void LoadTarget::check_space(const std::vector<BucketLoad>& loads) {
     needed += load.records.bytes * uint64_t(replica_count(effective_config(load.config), members)) /
               uint64_t(members);
   Json health;
-  if (has_permission(Permission::kMonitor, "")) {
+  if (client_.has_permission(Permission::kMonitor, "")) {
     const auto response = io::http_call(cli_.host, cli_.http_port, "GET", "/admin/health", "",
                                         cli_.timeout_ms, *cli_.client);
     if (response.ok() && response->status == 200)

@@ -68,7 +68,6 @@ class LoadTarget {
   // Returns the existing bucket's settings, or null if it is missing or gets those of `bucket`.
   const pb::BucketConfig* retained_bucket(const pb::BucketConfig& bucket) const;
   const pb::BucketConfig& effective_config(const pb::BucketConfig& bucket) const;
-  bool has_permission(Permission permission, const std::string& bucket) const;
   void check_permissions(const pb::BucketConfig& bucket) const;
   std::string check_bucket(const pb::BucketConfig& bucket);
   void extend_ttl(const BucketLoad& load);

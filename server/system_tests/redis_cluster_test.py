@@ -235,6 +235,10 @@ class ClusterTest(RedisTest):
             client.call("AUTH", name, node.cli(*admin, "user", "create", name, "--grant", grant).split()[0])
             self.assertEqual([i for i, each in enumerate(commands) if not str(client.call(*each)).startswith("NOPERM")],
                              allowed, grant)
+        secret = self.directory / "backup.secret"
+        secret.write_text(node.cli(*admin, "user", "create", "backup", "--grant", "monitor", "--grant", "read:redis*").split()[0])
+        secret.chmod(0o600)
+        self.assertIn("from 1 buckets", node.cli("--user", "backup", "--secret-file", secret, "dump", "-o", self.directory / "dump"))
         node.cli(*admin, "user", "revoke", "f", "read:redis-pubsub")
         publisher = self.connect(node.redis_port)
         publisher.call("AUTH", "admin", (self.directory / "admin.secret").read_text().strip())
