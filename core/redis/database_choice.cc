@@ -11,11 +11,9 @@ namespace vordb::redis {
 
 DatabaseChoice choose_database(const SessionHost& host, std::string_view argument) {
   const std::optional<int64_t> number = parse_integer(argument);
-  if (number && (*number < 0 || *number > kDatabaseCount))
+  if (number && (*number < 0 || *number >= kDatabaseCount))
     return {.error = "ERR DB index is out of range"};
   std::string name = number ? database_name(int(*number)) : std::string(argument);
-  if (database_number(name) == kDatabaseCount)
-    return {.error = "ERR database 15 is reserved; use a database from 0 to 14"};
   if (database_number(name) >= 0) return {std::move(name)};
   const Configuration& configuration = host.configuration();
   if (configuration.epoch == 0)

@@ -15,7 +15,7 @@ constexpr size_t kMaxParameterBytes = 256;
 
 // The parameters that common clients and tools read.
 std::map<std::string, std::string> default_parameters() {
-  return {{"appendonly", "yes"}, {"databases", "15"},
+  return {{"appendonly", "yes"}, {"databases", "16"},
           {"maxmemory", "0"},    {"maxmemory-policy", "noeviction"},
           {"save", ""},          {"notify-keyspace-events", ""},
           {"timeout", "0"}};

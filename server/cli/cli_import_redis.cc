@@ -451,7 +451,7 @@ int import_redis(Cli& cli, ImportArguments arguments) {
   if (arguments.into.empty()) {
     if (url.database >= redis::kDatabaseCount)
       fail_usage(fmt::format("VorDB has no database {}", url.database),
-                 "Pass --into with a bucket from redis-0 to redis-14, or with another name.");
+                 "Pass --into with a bucket from redis-0 to redis-15, or with another name.");
     arguments.into = redis::database_name(url.database);
   }
   return RedisImporter(cli, arguments, url).copy_keys();

@@ -295,6 +295,7 @@ class DataTest(LimitTest):
         self.assertEqual([client.call(*command) for command in commands], [b"OK", 0, None, [None, None], [], [b"0", []]])
         self.assertEqual(transaction(client, ["TTL", "k"], ["TYPE", "k"]), [-2, b"none"])
         self.nodes[0].cli("bucket", "create", "redis-4", "--type", "redis")
+        self.assertEqual([client.call("SELECT", 15), client.call("INCR", "k")], [b"OK", 1])
 
 
 if __name__ == "__main__":

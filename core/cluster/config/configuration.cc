@@ -313,9 +313,6 @@ absl::Status check_bucket_config(const BucketConfig& config) {
     return absl::InvalidArgumentError(
         "a bucket of type redis cannot have ttl_seconds; use EXPIRE on its keys instead");
   }
-  if (config.type == BucketType::kRedis &&
-      config.name == redis::database_name(redis::kDatabaseCount))
-    return absl::InvalidArgumentError("the name redis-15 is reserved; choose another one");
   if (config.replication_n < 1 || config.replication_n > kMaxReplication) {
     return absl::InvalidArgumentError("replication_n must be between 1 and 9");
   }
@@ -356,9 +353,7 @@ absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::s
   Configuration next = successor(current);
   next.bucket_names.erase(std::string(name));
   next.buckets.erase(bucket->id);
-  if (const int number = redis::database_number(name);
-      number >= 0 && number < redis::kDatabaseCount)
-    reserve_database(next, next.epoch, std::string(name));
+  if (redis::database_number(name) >= 0) reserve_database(next, next.epoch, std::string(name));
   return next;
 }
 

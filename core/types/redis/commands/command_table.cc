@@ -186,7 +186,7 @@ constexpr Command kCommands[] = {
      "[username] secret", "Logs in. The user name defaults to `default`."},
     {"select", 2, Command::kChangesSession, kConnection, kNoKeys, kHeader, nullptr,
      procedure::select, "database",
-     "Selects database 0 to 14, or a bucket of type `redis` by name."},
+     "Selects database 0 to 15, or a bucket of type `redis` by name."},
     {"quit", -1, kLogin | Command::kNotQueued | Command::kForSubscribers, kConnection, kNoKeys,
      kHeader, nullptr, procedure::quit, "", "Closes the connection."},
     {"reset", 1, kLogin | Command::kNotQueued | Command::kForSubscribers, kConnection, kNoKeys,
