@@ -44,8 +44,14 @@ void write_hello(Job& job) {
   out.array(0);
 }
 
-std::string describe_client(const ClientInfo& client, const SessionHost& host) {
+// Empty if the connection has not logged in, or its user has been deleted.
+std::string_view user_name(const ClientInfo& client, const SessionHost& host) {
+  if (client.user == kAdminUser) return kAdminName;
   const User* const user = host.configuration().user(client.user);
+  return user ? std::string_view(user->name) : "";
+}
+
+std::string describe_client(const ClientInfo& client, const SessionHost& host) {
   const int number = database_number(client.database);
   const uint64_t now_us = std::max(host.wall_us(), client.connected_at_us);
   // Client libraries parse `db` as an integer, so a named database has the number -1.
@@ -70,7 +76,7 @@ std::string describe_client(const ClientInfo& client, const SessionHost& host) {
                  " multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 obl=0 oll=0 omem=",
                  std::to_string(client.unsent_bytes),
                  " tot-mem=0 user=",
-                 user ? std::string_view(user->name) : kAdminName,
+                 user_name(client, host),
                  " resp=",
                  client.is_resp3 ? "3" : "2",
                  " lib-name=",
@@ -205,8 +211,7 @@ Task client_kill(Job& job, Arguments args) {
       if (filter == "addr") return value != client.address;
       if (filter == "type")
         return !matches_keyword(value, client.subscriptions == 0 ? "normal" : "pubsub");
-      const User* const user = host.configuration().user(client.user);
-      return client.user == kAdminUser ? value != kAdminName : !user || value != user->name;
+      return value != user_name(client, host);
     });
   }
   int64_t closed = 0;

@@ -242,6 +242,8 @@ class ClusterTest(RedisTest):
         node.cli(*admin, "user", "revoke", "f", "read:redis-pubsub")
         publisher = self.connect(node.redis_port)
         publisher.call("AUTH", "admin", (self.directory / "admin.secret").read_text().strip())
+        self.connect(node.redis_port).call("PING")
+        self.assertEqual([publisher.call("CLIENT", "LIST").count(b" user=%s " % name) for name in (b"admin", b"")], [1, 1])
         publisher.call("PUBLISH", "c", "secret")
         self.assertRaises(ConnectionResetError, client.read)
 
