@@ -7,6 +7,7 @@
 #include "core/api/redis_database.h"
 #include "core/cluster/access/authorization.h"
 #include "core/cluster/config/ring.h"
+#include "core/redis/database_choice.h"
 #include "core/redis/job.h"
 #include "core/types/redis/commands/program.h"
 #include "core/types/redis/script/script.h"
@@ -122,6 +123,8 @@ std::string Session::admission_error(const Command& command, Arguments arguments
       command.has(Command::kChangesSession))
     return "ERR Command not allowed inside a transaction";
   if (transaction && !command.has(Command::kNotQueued)) {
+    if (const std::optional<ClientError> error = authorize_queued(command, arguments))
+      return error_text(*error, Operation::kRedisRead);
     const size_t total = transaction->commands.size() + bytes;
     if (total > kMaxTransactionBytes || transaction->count == kMaxTransactionCommands)
       return "ERR the transaction exceeds 64 MiB or 1,048,576 commands; split it into smaller ones";
@@ -129,6 +132,27 @@ std::string Session::admission_error(const Command& command, Arguments arguments
       return "OOM too many large requests are buffered; try again later";
   }
   return bytes > kMaxKeyBytes ? size_error(command, arguments) : std::string();
+}
+
+std::optional<ClientError> Session::authorize_queued(const Command& command, Arguments arguments) {
+  std::optional<ClientError> error;
+  const auto require = [&](Permission permission, std::string_view bucket) {
+    if (!error) error = host.authorize(permission, bucket, command.name);
+  };
+  if (command.name == "flushall") {
+    for (int number = 0; number < kDatabaseCount; ++number) {
+      const Bucket* const bucket = host.configuration().bucket(database_name(number));
+      if (bucket && bucket->is_redis()) require(Permission::kWrite, bucket->config.name);
+    }
+  } else if (command.has(Command::kWrites)) {
+    require(Permission::kWrite, transaction->database);
+  }
+  if (returns_data(command, arguments)) require(Permission::kRead, transaction->database);
+  if (command.has(Command::kScript)) require(Permission::kScript, transaction->database);
+  if (command.group == CommandGroup::kPubSub && command.procedure != procedure::help)
+    require(command.name == "publish" ? Permission::kWrite : Permission::kRead, kPubSubResource);
+  if (command.procedure == procedure::slowlog) require(Permission::kMonitor, "");
+  return error;
 }
 
 void Session::start(uint32_t command_id, Arguments arguments, std::string_view encoded) {
@@ -142,7 +166,7 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
       error = "EXECABORT Transaction discarded because of: " +
               (error.starts_with("ERR ") ? error.substr(4) : error);
     }
-    if (transaction) *transaction = {{}, 0, true};
+    if (transaction) *transaction = {{}, transaction->database, 0, true};
     return respond_error(command_id, error);
   }
   if (command->has(Command::kScript)) {
@@ -156,6 +180,10 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
   if (transaction && !command->has(Command::kNotQueued)) {
     if (!transaction->has_failed) transaction->commands += encoded;
     ++transaction->count;
+    if (command->procedure == procedure::select) {
+      if (DatabaseChoice choice = choose_database(host, arguments[1]); choice.error.empty())
+        transaction->database = std::move(choice.bucket);
+    }
     return host.respond(command_id, "+QUEUED\r\n");
   }
   const CommandScope scope = jobs_.empty() ? CommandScope{} : scope_of(*command, arguments);

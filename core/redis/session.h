@@ -26,6 +26,7 @@ namespace vordb::redis {
 // The commands between MULTI and EXEC.
 struct Transaction {
   std::string commands;  // encoded with append_command()
+  std::string database;  // as selected after the queued commands
   size_t count = 0;
   bool has_failed = false;  // a command could not be queued
 };
@@ -113,6 +114,9 @@ class Session {
   // Returns the error if the command fails an authentication, permission or size check, and
   // otherwise an empty string.
   std::string admission_error(const Command& command, Arguments arguments, size_t bytes);
+  // Returns the error if the user may not run a command that is about to be queued. Checking only
+  // at EXEC would apply a part of a transaction on several keys.
+  std::optional<ClientError> authorize_queued(const Command& command, Arguments arguments);
   // Starts EVALSHA as EVAL. Returns false if the script is not cached.
   bool try_start_cached_script(uint32_t command_id, const Command& command, Arguments arguments);
   void cache_script(std::string_view source);

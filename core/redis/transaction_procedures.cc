@@ -266,7 +266,7 @@ Task run_atomically(Job& job, Queue queue, const Plan& plan) {
 
 Task multi(Job& job, Arguments) {
   if (job.session.transaction) co_return job.out().error("ERR MULTI calls can not be nested");
-  job.session.transaction.emplace();
+  job.session.transaction.emplace().database = job.session.client.database;
   job.out().ok();
 }
 

@@ -235,6 +235,12 @@ class ClusterTest(RedisTest):
             client.call("AUTH", name, node.cli(*admin, "user", "create", name, "--grant", grant).split()[0])
             self.assertEqual([i for i, each in enumerate(commands) if not str(client.call(*each)).startswith("NOPERM")],
                              allowed, grant)
+        writer = self.connect(node.redis_port)
+        writer.call("AUTH", "w", node.cli(*admin, "user", "create", "w", "--grant", "write:redis-0").split()[0])
+        for denied in [["INCR", "b"]], [["SELECT", 1], ["SET", "b", 1]], [["PUBLISH", "c", 1]], [["SET", "b", 1, "GET"]]:
+            replies = writer.pipeline([["MULTI"], ["SET", "a", 1], *denied, ["EXEC"]])
+            self.assertEqual([str(plain(each)).split()[0] for each in replies[-2:]], ["NOPERM", "EXECABORT"])
+        self.assertEqual(writer.call("DEL", "a"), 0)
         secret = self.directory / "backup.secret"
         secret.write_text(node.cli(*admin, "user", "create", "backup", "--grant", "monitor", "--grant", "read:redis*").split()[0])
         secret.chmod(0o600)
