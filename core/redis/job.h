@@ -57,7 +57,8 @@ class Job {
   bool is_done() const { return task_.is_done(); }
   // The approximate memory usage of the job.
   uint64_t held_bytes() const {
-    return encoded_.size() + batch_.size() + input_bytes + result_bytes();
+    return encoded_.size() + arguments_.size() * sizeof(std::string_view) + batch_.size() +
+           input_bytes + result_bytes();
   }
 
   // ---- used by the coroutines, each of which appends exactly one RESP reply to `output`

@@ -128,7 +128,9 @@ void ServerConnection::make_progress() {
   update_pool_entry();
   // A request that is incomplete at the end of the input gets no response.
   const bool ended = close_when_done_ || no_more_input_;
-  if (!ended || is_closed_ || has_in_flight() || is_writing_ || !out_.empty()) return;
+  if (!ended || is_closed_ || has_in_flight() || has_deferred_input_ || is_writing_ ||
+      !out_.empty())
+    return;
   // Shutting down the receiving side instead would make further input reset the connection.
   if (is_reading_) return socket_.cancel();
   if (!has_client_closed_ && !is_disconnected_) shared_->closer.close(socket_.release());
@@ -146,8 +148,8 @@ void ServerConnection::reserve_input(size_t request_bytes) {
 }
 
 void ServerConnection::read() {
-  if (is_reading_ || is_closed_ || no_more_input_ || close_when_done_ || is_paused() ||
-      !prepare_read())
+  if (is_reading_ || is_closed_ || no_more_input_ || close_when_done_ || has_deferred_input_ ||
+      is_paused() || !prepare_read())
     return;
   is_reading_ = true;
   socket_.async_read_some(boost::asio::buffer(in_.write_ptr(), in_.writable_bytes()),
@@ -214,7 +216,8 @@ void ServerConnection::on_written(error_code error) {
 
 // A connection that waits only for the server is not to blame for the memory that it holds.
 bool ServerConnection::can_evict(uint64_t now_us) const {
-  return !is_closed_ && holds_memory() && (is_writing_ || !has_in_flight()) &&
+  return !is_closed_ && holds_memory() &&
+         (is_writing_ || !(has_in_flight() || has_deferred_input_)) &&
          (has_expired(last_active_us_, kIdleHoldMs, now_us) ||
           has_expired(holding_since_us_, kActiveHoldMs, now_us));
 }

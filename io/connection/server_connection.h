@@ -202,6 +202,8 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   uint64_t last_active_us_;
   // Nothing more will be read from the socket. Input that is already buffered is still handled.
   bool no_more_input_ = false;
+  // handle_input() has left work to a later call. Until then, nothing is read.
+  bool has_deferred_input_ = false;
   // No further requests are handled, and the connection closes after the pending responses. If the
   // client may still be sending, it uses a lingering close (io/net/lingering_closer.h).
   bool close_when_done_ = false;

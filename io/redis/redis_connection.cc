@@ -139,21 +139,50 @@ bool RedisConnection::prepare_read() {
   return false;
 }
 
+void RedisConnection::run_slice(absl::FunctionRef<void(uint64_t end_us)> work) {
+  TurnBudget& turn = *server_state_.turn;
+  has_deferred_input_ = awaits_turn_ || turn.is_spent();
+  if (has_deferred_input_) {
+    if (std::exchange(awaits_turn_, true)) return update_held_bytes();
+    turn.wait(last_slice_us_, [this, weak = weak_from_this()] {
+      const std::shared_ptr<ServerConnection> alive = weak.lock();
+      if (!alive) return;
+      awaits_turn_ = false;
+      resume();
+    });
+    return update_held_bytes();
+  }
+  const uint64_t start_us = steady_us();
+  work(start_us + TurnBudget::kSliceUs);
+  update_held_bytes();
+  // A slice that only continues a write says nothing about the cost of the next command.
+  const uint64_t duration_us = steady_us() - start_us;
+  last_slice_us_ = std::max(duration_us, last_slice_us_ / 2);
+  turn.charge(duration_us);
+  if (has_deferred_input_ || session_.has_ready_jobs()) shared_->resume_queue.add(*this);
+}
+
 void RedisConnection::handle_input() {
   if (is_disconnected_) session_.disconnect();
-  session_.resume_jobs();
+  run_slice([this](uint64_t end_us) {
+    session_.resume_jobs();
+    start_commands(end_us);
+    if (session_.is_subscriber) send_messages();
+  });
+}
+
+void RedisConnection::start_commands(uint64_t end_us) {
   while (!is_closed_ && !close_when_done_ && !is_paused() && !is_backlogged() && parse_next()) {
     if (!parser_.arguments().empty() &&
         (!session_.can_start(parser_.arguments()) || awaits_key_counts()))
-      break;
+      return;
     has_parsed_command_ = false;
     in_.consume(parser_.consumed_bytes());
     if (!parser_.arguments().empty()) start_command();
+    parser_.release_arguments();
+    has_deferred_input_ = !in_.unread().empty() && steady_us() >= end_us;
+    if (has_deferred_input_) return;
   }
-  if (session_.is_subscriber) send_messages();
-  update_held_bytes();
-  // A job whose replies all came from the cache yields to the other connections.
-  if (session_.has_ready_jobs()) shared_->resume_queue.add(*this);
 }
 
 // Returns whether the parser holds a complete command.
@@ -330,10 +359,10 @@ void RedisConnection::on_closed() {
 }
 
 void RedisConnection::resume_closed() {
-  session_.resume_jobs();
-  session_.end_subscriptions();
-  update_held_bytes();
-  if (session_.has_ready_jobs()) shared_->resume_queue.add(*this);
+  run_slice([this](uint64_t) {
+    session_.resume_jobs();
+    session_.end_subscriptions();
+  });
 }
 
 }  // namespace vordb::io

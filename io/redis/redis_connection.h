@@ -12,6 +12,7 @@
 #include "core/types/redis/commands/resp.h"
 #include "io/connection/server_connection.h"
 #include "io/redis/redis_node_state.h"
+#include "io/redis/turn_budget.h"
 
 namespace vordb::io {
 
@@ -24,6 +25,7 @@ struct SharedRedisState : SharedServerState {
         node(std::move(node_state)) {}
 
   const std::shared_ptr<RedisNodeState> node;
+  const std::shared_ptr<TurnBudget> turn = std::make_shared<TurnBudget>(loop);
   std::mt19937_64 random{std::random_device()()};
 };
 
@@ -113,6 +115,10 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   std::map<std::string, std::string> parameters() const override;
   bool set_parameter(const std::string& name, std::string_view value) override;
 
+  // Calls `work` with the time by which it should return, and charges it to the turn. If the turn's
+  // budget is spent, resumes the connection later instead.
+  void run_slice(absl::FunctionRef<void(uint64_t end_us)> work);
+  void start_commands(uint64_t end_us);
   void send_messages();
   bool parse_next();
   bool awaits_key_counts();
@@ -130,6 +136,8 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   // The parser holds a complete command that cannot start yet. The command points into `in_`, so
   // that buffer must not change meanwhile.
   bool has_parsed_command_ = false;
+  bool awaits_turn_ = false;
+  uint64_t last_slice_us_ = 0;
   enum class KeyCounts : uint8_t { kNotRequested, kRequested, kAvailable };
   KeyCounts key_counts_ = KeyCounts::kNotRequested;  // for that command, if it is INFO
   RequestTiming job_timing_;  // of the slowest request of the jobs since one last finished

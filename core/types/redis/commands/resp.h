@@ -94,6 +94,8 @@ class RequestParser {
   Arguments arguments() const { return arguments_; }
   std::string_view encoded() const { return encoded_; }  // equals encode_command(arguments())
   size_t consumed_bytes() const { return consumed_bytes_; }
+  // Frees the memory of arguments(), which can exceed that of the request.
+  void release_arguments() { arguments_.clear(); }
   // After kIncomplete: a lower bound of the request's size, or 0 if unknown.
   size_t expected_bytes() const { return expected_bytes_; }
   // After kError: the error to send to the client before closing the connection.
