@@ -111,10 +111,11 @@ Task hello(Job& job, Arguments args) {
   if (!version) co_return job.out().error("ERR Protocol version is not an integer or out of range");
   if (*version != 2 && *version != 3)
     co_return job.out().error("NOPROTO unsupported protocol version");
-  std::string name = client.name;
+  std::string_view name = client.name;
+  Arguments credentials;
   for (size_t i = 2; i < args.size(); i += 2) {
     if (matches_keyword(args[i], "auth") && i + 2 < args.size()) {
-      if (!try_log_in(job, args[i + 1], args[i + 2])) co_return;
+      credentials = args.subspan(i + 1, 2);
       ++i;
     } else if (matches_keyword(args[i], "setname") && i + 1 < args.size()) {
       if (!is_valid_name(args[i + 1])) co_return job.out().error(kClientNameError);
@@ -124,13 +125,14 @@ Task hello(Job& job, Arguments args) {
           concat({"ERR Syntax error in HELLO option '", args[i].substr(0, 128), "'"}));
     }
   }
+  if (!credentials.empty() && !try_log_in(job, credentials[0], credentials[1])) co_return;
   if (job.session.host.user() == kNoUser) {
     co_return job.out().error(
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
         "AUTH <user> <pass> option can be used to authenticate the client and select the RESP "
         "protocol version at the same time");
   }
-  client.name = std::move(name);
+  client.name = std::string(name);
   client.is_resp3 = *version == 3;
   job.session.update_client_list();
   write_hello(job);
@@ -194,7 +196,9 @@ Task client_no_evict(Job& job, Arguments args) {
 Task client_kill(Job& job, Arguments args) {
   SessionHost& host = job.session.host;
   const bool is_old_form = args.size() == 3;
-  if (!is_old_form && args.size() % 2 != 0) co_return job.out().error(kSyntaxError);
+  // Each filter is a pass over all clients, and there are five kinds.
+  if (!is_old_form && (args.size() % 2 != 0 || args.size() > 12))
+    co_return job.out().error(kSyntaxError);
   std::vector<ClientInfo> clients = host.clients();
   bool skips_self = !is_old_form;
   for (size_t i = 2; i < args.size(); i += 2) {
@@ -234,11 +238,19 @@ Task client_list(Job& job, Arguments args) {
   if (args.size() > 2 && !by_type && !by_id) co_return job.out().error(kSyntaxError);
   const bool sees_all =
       has_permission(session.host.configuration(), session.client.user, Permission::kMonitor);
+  const std::vector<ClientInfo> clients = session.host.clients();
+  std::vector<bool> is_named(clients.size());
+  for (size_t i = 3; by_id && i < args.size(); ++i) {
+    const auto id = uint64_t(parse_integer(args[i]).value_or(-1));
+    const auto found = std::ranges::lower_bound(clients, id, {}, &ClientInfo::id);
+    if (found != clients.end() && found->id == id) is_named[size_t(found - clients.begin())] = true;
+  }
   std::string text;
-  for (const ClientInfo& client : session.host.clients()) {
+  for (size_t i = 0; i < clients.size(); ++i) {
+    const ClientInfo& client = clients[i];
     const bool matches =
         by_type ? matches_keyword(args[3], client.subscriptions == 0 ? "normal" : "pubsub")
-                : !by_id || std::count(args.begin() + 3, args.end(), std::to_string(client.id)) > 0;
+                : !by_id || is_named[i];
     if (matches && (sees_all || client.user == session.client.user))
       text += describe_client(client, session.host);
   }

@@ -93,10 +93,16 @@ Task list_first_keys(Job& job, uint64_t position, uint64_t end, uint64_t count, 
   } while (page->keys.empty() && position != 0 && position < end);
 }
 
-void keep_matching(std::string_view pattern, KeyPage& page) {
+Task keep_matching(Job& job, std::string_view pattern, KeyPage* page) {
   GlobMatcher glob;
-  std::erase_if(page.keys, [&](const std::string& key) { return !glob.matches(pattern, key); });
-  if (glob.is_exhausted()) page.error = encode_error(kExpensivePatternError);
+  std::vector<std::string> all = std::exchange(page->keys, {});
+  for (std::string& key : all) {
+    const int64_t steps = glob.steps();
+    if (glob.matches(pattern, key)) page->keys.push_back(std::move(key));
+    job.slice.charge(glob.steps() - steps);
+    if (job.slice.is_spent()) co_await job.yield();
+  }
+  if (glob.is_exhausted()) page->error = encode_error(kExpensivePatternError);
 }
 
 Task keep_of_type(Job& job, std::string_view type, KeyPage* page) {
@@ -140,7 +146,7 @@ Task scan(Job& job, Arguments args) {
   if (!options.error.empty()) co_return job.out().error(options.error);
   KeyPage page;
   co_await list_page(job, *cursor, options.count, &page);
-  keep_matching(options.pattern, page);
+  co_await keep_matching(job, options.pattern, &page);
   if (options.type) co_await keep_of_type(job, *options.type, &page);
   if (!page.error.empty()) co_return job.out().raw(page.error);
   ReplyWriter out = job.out();
@@ -156,7 +162,7 @@ Task keys(Job& job, Arguments args) {
   KeyPage page;
   do {
     co_await list_page(job, page.next, kFullScanPage, &page);
-    keep_matching(args[1], page);
+    co_await keep_matching(job, args[1], &page);
     for (const std::string& key : page.keys) ReplyWriter(&items, false).bulk(key);
     count += page.keys.size();
     if (page.error.empty()) page.error = job.check_memory(items.size());

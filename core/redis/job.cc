@@ -69,7 +69,10 @@ void Job::run() {
   task_ = batch_.empty() ? execute(command_, arguments_) : run_batch(*this, batch_);
 }
 
-Task Job::yield() { co_await Round(*this); }
+Task Job::yield() {
+  co_await Round(*this);
+  slice = {};
+}
 
 void Job::Round::await_suspend(std::coroutine_handle<> procedure) {
   job.waiting_ = procedure;

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "core/redis/session.h"
+#include "core/redis/slice.h"
 #include "core/redis/task.h"
 #include "core/types/redis/commands/functions.h"
 #include "core/types/redis/commands/key_call.h"
@@ -83,8 +84,9 @@ class Job {
   Task broadcast(Arguments command, std::vector<std::string>* replies, bool is_query = true);
   // Returns whether the user has the permission, and otherwise appends the error to `output`.
   bool try_authorize(Permission permission, std::string_view bucket);
-  // Lets the node serve other connections.
+  // Lets the node serve other connections, and renews `slice`.
   Task yield();
+  Slice slice;
   // Returns the request for a command on one key.
   ClientRequest request(Arguments arguments);
   ClientRequest request(std::initializer_list<std::string_view> arguments) {

@@ -104,10 +104,15 @@ Task script_load(Job& job, Arguments args) {
 Task script_exists(Job& job, Arguments args) {
   if (!job.try_authorize(Permission::kScript, job.session.client.database)) co_return;
   job.out().array(args.size() - 2);
-  job.session.host.with_services([&](NodeServices& services) {
-    for (const std::string_view hash : args.subspan(2))
-      job.out().integer(services.scripts.find(hash) ? 1 : 0);
-  });
+  for (size_t next = 2; next < args.size();) {
+    job.session.host.with_services([&](NodeServices& services) {
+      for (; next < args.size() && !job.slice.is_spent(); ++next) {
+        job.slice.charge_item({});
+        job.out().integer(services.scripts.find(args[next]) ? 1 : 0);
+      }
+    });
+    if (job.slice.is_spent()) co_await job.yield();
+  }
 }
 
 Task script_flush(Job& job, Arguments args) {

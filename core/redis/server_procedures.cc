@@ -12,6 +12,9 @@ namespace vordb::redis::procedure {
 namespace {
 
 constexpr size_t kMaxParameterBytes = 256;
+constexpr size_t kMaxNames = 1000;  // of sections, parameters or commands in one request
+constexpr std::string_view kTooManyNamesError =
+    "ERR the command has more than 1,000 arguments; split it into smaller ones";
 
 // The parameters that common clients and tools read.
 std::map<std::string, std::string> default_parameters() {
@@ -107,7 +110,8 @@ std::vector<const Command*> top_level_commands() {
 std::vector<const Command*> requested_commands(Arguments args) {
   if (args.size() <= 2) return top_level_commands();
   std::vector<const Command*> commands;
-  for (const std::string_view name : args.subspan(2).first(std::min<size_t>(args.size() - 2, 1000)))
+  for (const std::string_view name :
+       args.subspan(2).first(std::min<size_t>(args.size() - 2, kMaxNames)))
     commands.push_back(find_command(name));
   return commands;
 }
@@ -172,6 +176,7 @@ Task time(Job& job, Arguments) {
 }
 
 Task info(Job& job, Arguments args) {
+  if (args.size() > kMaxNames) co_return job.out().error(kTooManyNamesError);
   std::string text;
   for (const auto& [title, lines] : info_sections(job.session.host)) {
     const std::string name = to_lower(title);
@@ -206,24 +211,28 @@ Task wait(Job& job, Arguments args) {
 Task config_get(Job& job, Arguments args) {
   std::map<std::string, std::string> parameters = job.session.host.parameters();
   parameters.merge(default_parameters());
+  std::map<std::string, std::string> matching;
   GlobMatcher glob;
-  std::erase_if(parameters, [&](const auto& parameter) {
-    return glob.is_exhausted() ||
-           std::none_of(args.begin() + 2, args.end(), [&](std::string_view pattern) {
-             return glob.matches(to_lower(pattern), parameter.first);
-           });
-  });
-  if (glob.is_exhausted()) co_return job.out().error(kExpensivePatternError);
+  for (const std::string_view argument : args.subspan(2)) {
+    const std::string pattern = to_lower(argument);
+    const int64_t steps = glob.steps();
+    for (const auto& parameter : parameters) {
+      if (glob.matches(pattern, parameter.first)) matching.insert(parameter);
+    }
+    if (glob.is_exhausted()) co_return job.out().error(kExpensivePatternError);
+    job.slice.charge(glob.steps() - steps);
+    if (job.slice.is_spent()) co_await job.yield();
+  }
   ReplyWriter out = job.out();
-  out.map(parameters.size());
-  for (const auto& [name, value] : parameters) {
+  out.map(matching.size());
+  for (const auto& [name, value] : matching) {
     out.bulk(name);
     out.bulk(value);
   }
-  co_return;
 }
 
 Task config_set(Job& job, Arguments args) {
+  if (args.size() > kMaxNames) co_return job.out().error(kTooManyNamesError);
   if (args.size() % 2 != 0) co_return job.out().error(kSyntaxError);
   for (size_t i = 2; i < args.size(); i += 2) {
     const std::string error = parameter_error(to_lower(args[i]), args[i + 1]);

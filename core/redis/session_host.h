@@ -105,7 +105,7 @@ class SessionHost {
   virtual ServerInfo server_info() const = 0;
   // Adds or updates the connection's entry in the node-wide list that clients() returns.
   virtual void update_client_list(const ClientInfo& client) = 0;
-  virtual std::vector<ClientInfo> clients() const = 0;
+  virtual std::vector<ClientInfo> clients() const = 0;  // ascending by ID
   // Closes another connection soon. Returns false if it no longer exists.
   virtual bool close_client(uint64_t id) = 0;
   virtual std::vector<SlowRequest> slow_log() const = 0;  // newest first

@@ -290,8 +290,10 @@ void RedisConnection::respond(uint32_t command_id, std::string_view reply) {
   const redis::Command* const command = ring_.at(number).command;
   const bool writes = command && command->has(redis::Command::kWrites);
   const bool reads = command && command->flags == redis::Command::kReads;
+  // A command without flags, such as CLIENT LIST, has no effect if its reply is large.
   if (reply.size() > kLargeRedisBytes &&
-      (unsent_bytes() + ring_.held_bytes() > kMaxHeldReplyBytes || !try_make_room()) && reads)
+      (unsent_bytes() + ring_.held_bytes() > kMaxHeldReplyBytes || !try_make_room()) &&
+      (reads || (command && command->flags == 0)))
     reply = "-OOM too many large replies are buffered; read them before sending more commands\r\n";
   ring_.respond(number, &out_, [&](const RedisCommand& pending, std::string* out) {
     const Operation operation = writes  ? Operation::kRedisWrite

@@ -8,6 +8,10 @@ namespace vordb::redis {
 
 namespace {
 
+constexpr int64_t kStepsPerCall = 16;
+constexpr int64_t kStepsPerText = 1024;
+constexpr int64_t kStepsPerByte = 8;
+
 char take_byte(std::string_view& pattern) {
   const char byte = pattern[0];
   pattern.remove_prefix(1);
@@ -50,13 +54,12 @@ bool take_item(std::string_view& pattern, char c) {
 // Every item matches exactly one byte, so only the latest `*` ever needs to be retried.
 bool GlobMatcher::matches(std::string_view pattern, std::string_view text) {
   if (is_exhausted()) return false;
-  // A step is one byte of the pattern. A match earns 8 steps per byte of text, and pays for one
-  // pass over the pattern in advance.
-  steps_left_ += 8 * int64_t(text.size()) - int64_t(pattern.size());
+  allowed_steps_ += kStepsPerText + kStepsPerByte * int64_t(text.size());
+  steps_ += kStepsPerCall;
   const auto take_counted_item = [&] {
     const size_t before = pattern.size();
     const bool is_match = take_item(pattern, text[0]);
-    steps_left_ -= int64_t(before - pattern.size());
+    steps_ += int64_t(before - pattern.size());
     return is_match;
   };
   std::optional<std::string_view> after_star;
@@ -65,6 +68,8 @@ bool GlobMatcher::matches(std::string_view pattern, std::string_view text) {
     if (is_exhausted()) return false;
     if (pattern.starts_with('*')) {
       pattern.remove_prefix(1);
+      if (pattern.empty()) return true;
+      ++steps_;
       after_star = pattern;
       retry_text = text;
     } else if (!pattern.empty() && take_counted_item()) {
@@ -77,7 +82,9 @@ bool GlobMatcher::matches(std::string_view pattern, std::string_view text) {
       return false;
     }
   }
-  return pattern.find_first_not_of('*') == std::string_view::npos;
+  const size_t stars = std::min(pattern.find_first_not_of('*'), pattern.size());
+  steps_ += int64_t(stars);
+  return stars == pattern.size();
 }
 
 }  // namespace vordb::redis

@@ -10,15 +10,20 @@ inline constexpr std::string_view kExpensivePatternError =
     "ERR matching the pattern takes too long; use a shorter pattern";
 
 // A match can take O(pattern length x text length) time, so all calls on one matcher share a budget
-// of steps. Each call adds to the budget in proportion to the length of its text.
+// of steps. A step is one byte of the pattern. Each call adds about as many steps as it costs to
+// load its text, so no pattern makes a command much more expensive than it is without one.
 class GlobMatcher {
  public:
+  explicit GlobMatcher(int64_t initial_steps = 64 << 10) : allowed_steps_(initial_steps) {}
+
   // Supports `*`, `?`, `[a-z]`, `[^a]` and `\` as an escape. Returns false once is_exhausted().
   bool matches(std::string_view pattern, std::string_view text);
-  bool is_exhausted() const { return steps_left_ < 0; }
+  bool is_exhausted() const { return steps_ > allowed_steps_; }
+  int64_t steps() const { return steps_; }
 
  private:
-  int64_t steps_left_ = 20'000'000;
+  int64_t allowed_steps_;
+  int64_t steps_ = 0;
 };
 
 }  // namespace vordb::redis

@@ -35,7 +35,7 @@ struct RunContext {
   std::string_view page_begin = {};  // paginated reads: the subkey at which this page starts
   std::string_view page_end = {};    // the subkey at which the next page starts; empty: last page
   ScriptRunner* scripts = nullptr;   // required if a command is a script
-  GlobMatcher glob = {};             // the commands share its budget
+  int64_t scan_steps = 0;            // the work of the request's SSCAN and HSCAN commands so far
 };
 
 // One invocation of a command on one key; the argument of the function that implements it.

@@ -132,11 +132,18 @@ void scan(KeyCall& call) {
   if (call.key.exists()) {
     const ScanOptions options = parse_scan_options(call.args.subspan(3), /*allows_type=*/false);
     if (!options.error.empty()) return call.out.error(options.error);
+    // A filter keeps the reply small, so its size does not limit the scans of a transaction.
+    constexpr int64_t kMaxScanSteps = 20'000'000, kStepsPerMember = 100;
+    if (call.context.scan_steps > kMaxScanSteps)
+      return call.out.error(
+          "ERR too many scans in one transaction or script; send them separately");
     members = listed_members(call.key, position_begin(call.key.type(), uint32_t(*cursor)));
-    GlobMatcher& glob = call.context.glob;
+    call.context.scan_steps += kStepsPerMember * std::ssize(members);
+    GlobMatcher glob;
     std::erase_if(members, [&](std::string_view member) {
       return !glob.matches(options.pattern, name_of(member));
     });
+    call.context.scan_steps += glob.steps();
     if (glob.is_exhausted()) return call.out.error(kExpensivePatternError);
     next = position_of(call.context.page_end);
   }
