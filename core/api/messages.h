@@ -288,8 +288,10 @@ struct BroadcastReply {
   uint64_t stream = 0;
   uint64_t offset = 0;
   std::string result = {};
+  // The node is behind with its publications. Its driver reports each change with `from` 0.
+  bool is_busy = false;
   std::optional<ClientId> client = {};  // only within a node: this client's publication is sent
-  VORDB_FIELDS(BroadcastReply, from, query, stream, offset, result, client)
+  VORDB_FIELDS(BroadcastReply, from, query, stream, offset, result, is_busy, client)
 };
 
 // Coordinator -> the key's shard on the same node: add the writes that a reply shows to the node

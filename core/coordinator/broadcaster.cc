@@ -14,6 +14,8 @@ constexpr uint64_t kUnavailableWindowBytes = 32 << 10;
 constexpr uint64_t kPublicationOverheadBytes = 64;
 constexpr uint64_t kBroadcastTimeoutUs = 1'000'000;
 constexpr uint64_t kQueryRetryUs = 200'000;
+// Per shard. Each member's response can have 8 MB.
+constexpr size_t kMaxQueriesInFlight = 4;
 // A message of an earlier process can arrive after those of its successor.
 constexpr size_t kRememberedStreams = 4;
 
@@ -53,11 +55,8 @@ void Broadcaster::submit(ClientRequest&& request, Turn& turn) {
         /*to=*/0, {.shard = shard_, .command = std::move(request.value), .client = request.client},
         turn);
   }
-  Request pending{request.client, std::move(request.value),
-                  turn.env.clock.monotonic_us() + kBroadcastTimeoutUs, shard_};
-  if (++next_query_ == 0) ++next_query_;
-  queries_.emplace(next_query_, Query{std::move(pending)});
-  advance_query(next_query_, turn);
+  waiting_queries_.push_back({request.client, std::move(request.value), 0, shard_});
+  start_queries(turn);
 }
 
 void Broadcaster::tick(Turn& turn) {
@@ -69,7 +68,7 @@ void Broadcaster::tick(Turn& turn) {
   for (auto& [node, progress] : receivers_) {
     if (!turn.peers.is_available(node)) {
       progress.released = offset_;
-    } else if (progress.acknowledged < offset_) {
+    } else if (progress.acknowledged < offset_ || progress.is_busy) {
       Broadcast probe = stream_position(turn);
       probe.wants_ack = true;
       send_broadcast(node, std::move(probe), turn);
@@ -77,6 +76,7 @@ void Broadcaster::tick(Turn& turn) {
   }
   send_waiting(turn);
   for (auto next = queries_.begin(); next != queries_.end();) advance_query(next++->first, turn);
+  start_queries(turn);
 }
 
 // ---- sending publications
@@ -103,16 +103,23 @@ void Broadcaster::enqueue(ClientId client, uint16_t shard, std::string command, 
   send_waiting(turn);
 }
 
+// Whether the first waiting publication must wait for this member.
+bool Broadcaster::must_wait(NodeNumber node, const Turn& turn) {
+  Receiver& progress = receiver(node);
+  if (progress.is_stalled || !turn.peers.is_available(node)) return false;
+  if (!progress.is_busy && has_room(node, turn)) return false;
+  // A slow link to another site must not delay the publisher. Its subscribers learn of the loss.
+  const bool is_slow_link = !progress.is_busy && turn.configuration.site_of(node) != turn.site.id;
+  progress.is_stalled =
+      is_slow_link || turn.env.clock.monotonic_us() >=
+                          std::max(waiting_.front().deadline_us, progress.responsive_until_us);
+  return !progress.is_stalled;
+}
+
 void Broadcaster::send_waiting(Turn& turn) {
   while (!waiting_.empty()) {
-    const bool is_late = turn.env.clock.monotonic_us() >= waiting_.front().deadline_us;
     for (const NodeNumber node : other_members(turn)) {
-      if (has_room(node, turn) || !turn.peers.is_available(node) || receiver(node).is_stalled)
-        continue;
-      // A slow link to another site must not delay the publisher. Its subscribers learn of the
-      // loss.
-      if (!is_late && turn.configuration.site_of(node) == turn.site.id) return;
-      receiver(node).is_stalled = true;
+      if (must_wait(node, turn)) return;
     }
     Request request = std::move(waiting_.front());
     waiting_.pop_front();
@@ -138,6 +145,17 @@ void Broadcaster::publish(Request&& request, Turn& turn) {
 
 // ---- queries
 
+void Broadcaster::start_queries(Turn& turn) {
+  while (!waiting_queries_.empty() && queries_.size() < kMaxQueriesInFlight) {
+    Request request = std::move(waiting_queries_.front());
+    waiting_queries_.pop_front();
+    request.deadline_us = turn.env.clock.monotonic_us() + kBroadcastTimeoutUs;
+    if (++next_query_ == 0) ++next_query_;
+    queries_.emplace(next_query_, Query{std::move(request)});
+    advance_query(next_query_, turn);
+  }
+}
+
 void Broadcaster::advance_query(uint64_t id, Turn& turn) {
   Query& query = queries_.at(id);
   const uint64_t now_us = turn.env.clock.monotonic_us();
@@ -162,13 +180,21 @@ void Broadcaster::receive(BroadcastReply&& reply, Turn& turn) {
   if (reply.client) return finish_broadcast(*reply.client, {}, turn);
   if (const auto query = queries_.find(reply.query); query != queries_.end()) {
     query->second.responses.try_emplace(reply.from, std::move(reply.result));
-    return advance_query(reply.query, turn);
+    advance_query(reply.query, turn);
+    return start_queries(turn);
+  }
+  if (reply.from == 0) {
+    is_busy_ = reply.is_busy;
+    for (const auto& [node, streams] : inbound_) acknowledge(node, streams.back(), turn);
+    return;
   }
   if (reply.query != 0 || reply.stream != stream_ || reply.offset > offset_) return;
   Receiver& progress = receiver(reply.from);
   progress.acknowledged = std::max(progress.acknowledged, reply.offset);
   progress.released = std::max(progress.released, reply.offset);
+  progress.responsive_until_us = turn.env.clock.monotonic_us() + kBroadcastTimeoutUs;
   progress.is_stalled = false;
+  progress.is_busy = reply.is_busy;
   send_waiting(turn);
 }
 
@@ -194,10 +220,14 @@ void Broadcaster::receive(Broadcast&& message, Turn& turn) {
     if (message.follows_loss || !message.command.empty())
       turn.env.network.deliver_broadcast(message);
   }
-  if (!message.wants_ack) return;
-  turn.outbox.push_back({{ActorKind::kCoordinator, message.shard, {}},
-                         BroadcastReply{.stream = stream.id, .offset = stream.next_offset},
-                         message.from});
+  if (message.wants_ack) acknowledge(message.from, stream, turn);
+}
+
+void Broadcaster::acknowledge(NodeNumber node, const InboundStream& stream, Turn& turn) const {
+  turn.outbox.push_back(
+      {{ActorKind::kCoordinator, 0, {}},
+       BroadcastReply{.stream = stream.id, .offset = stream.next_offset, .is_busy = is_busy_},
+       node});
 }
 
 }  // namespace vordb::coordinator

@@ -31,15 +31,19 @@ class Broadcaster {
   void receive(BroadcastReply&& reply, Turn& turn);
   void tick(Turn& turn);
 
-  size_t unfinished_requests() const { return waiting_.size() + queries_.size(); }
+  size_t unfinished_requests() const {
+    return waiting_.size() + waiting_queries_.size() + queries_.size();
+  }
 
  private:
   // The progress of the stream at one member.
   struct Receiver {
-    uint64_t acknowledged = 0;  // the offset that it has confirmed
-    uint64_t released = 0;      // the bytes before this offset no longer count as in flight
-    bool is_stalled = false;    // publishers do not wait for it until its next acknowledgement
-    VORDB_FIELDS(Receiver, acknowledged, released, is_stalled)
+    uint64_t acknowledged = 0;         // the offset that it has confirmed
+    uint64_t released = 0;             // the bytes before this offset no longer count as in flight
+    uint64_t responsive_until_us = 0;  // its latest acknowledgement, plus the timeout
+    bool is_stalled = false;  // publishers do not wait for it until its next acknowledgement
+    bool is_busy = false;
+    VORDB_FIELDS(Receiver, acknowledged, released, responsive_until_us, is_stalled, is_busy)
   };
   struct InboundStream {
     uint64_t id = 0;
@@ -62,12 +66,15 @@ class Broadcaster {
 
   Receiver& receiver(NodeNumber node);
   bool has_room(NodeNumber node, const Turn& turn);
+  bool must_wait(NodeNumber node, const Turn& turn);
   Broadcast stream_position(const Turn& turn) const;
   void enqueue(ClientId client, uint16_t shard, std::string command, Turn& turn);
   void send_waiting(Turn& turn);
   void publish(Request&& request, Turn& turn);
+  void start_queries(Turn& turn);
   void advance_query(uint64_t id, Turn& turn);
   InboundStream& inbound_stream(const Broadcast& message);
+  void acknowledge(NodeNumber node, const InboundStream& stream, Turn& turn) const;
 
   uint16_t shard_ = 0;
   uint64_t stream_ = 0;
@@ -77,10 +84,12 @@ class Broadcaster {
   std::deque<Request> waiting_;  // publications that wait for room; at most one per connection
   uint64_t next_query_ = 0;
   std::map<uint64_t, Query> queries_;
+  std::deque<Request> waiting_queries_;
   // The latest streams of each sender, the newest last.
   std::map<NodeNumber, std::vector<InboundStream>> inbound_;
+  bool is_busy_ = false;  // as the driver has reported
   VORDB_FIELDS(Broadcaster, shard_, stream_, offset_, last_publication_us_, receivers_, waiting_,
-               next_query_, queries_, inbound_)
+               next_query_, queries_, waiting_queries_, inbound_, is_busy_)
 };
 
 }  // namespace vordb::coordinator

@@ -66,7 +66,7 @@ class Network {
   virtual void reply(ClientId client, ClientReply&& reply) = 0;
 
   // Passes another member's broadcast to this node's Redis sessions. For a query, the result must
-  // later arrive at this shard as the message make_reply().
+  // later arrive at this shard as the message make_reply(), unless the query is dropped.
   virtual void deliver_broadcast(const Broadcast& message) = 0;
 
   // Replies to an operator's ClusterChange. Must be called exactly once per change, on shard 0.

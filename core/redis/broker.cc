@@ -11,22 +11,58 @@ namespace vordb::redis {
 namespace {
 
 constexpr uint64_t kMessageOverheadBytes = 64;
+constexpr size_t kBatchBytes = 32 << 10;
+// The subscribers of a large message copy about this much of it at a time, all together.
+constexpr size_t kCopiedBytes = 16 << 20;
+constexpr int64_t kMaxStepsPerPattern = 2'000'000;
 constexpr const char* kBacklogReason = "it does not read its messages fast enough";
 
 uint64_t subscription_bytes(std::string_view name) { return 2 * name.size() + 256; }
+
+// If a literal prefix of `pattern` rules out the channel, returns a name up to which all later
+// patterns have the same prefix.
+std::optional<std::string> end_of_mismatches(std::string_view pattern, std::string_view channel) {
+  for (size_t i = 0; i < pattern.size(); ++i) {
+    const char c = pattern[i];
+    if (c == '*' || c == '?' || c == '[' || c == '\\') break;
+    if (i < channel.size() && c == channel[i]) continue;
+    if (c == '\xff') break;
+    return std::string(pattern.substr(0, i)) + char(uint8_t(c) + 1);
+  }
+  return std::nullopt;
+}
 
 }  // namespace
 
 // ---- subscribers
 
-void Broker::add_subscriber(SubscriberId id, std::function<void()> wake) {
-  subscribers_.try_emplace(id, Subscriber{std::move(wake)});
+Broker::SubscriberId Broker::add_subscriber(std::function<void()> wake) {
+  subscribers_.emplace(++last_id_, Subscriber{std::move(wake)});
+  return last_id_;
 }
 
 void Broker::remove_subscriber(SubscriberId id) {
-  if (!subscribers_.contains(id)) return;
-  drop(id, nullptr);
+  Subscriber& subscriber = subscribers_.at(id);
+  subscriber.wake = [] {};
+  drop(subscriber, "it was removed");
+  if (Slice slice; !try_erase(id, slice)) removed_.push_back(id);
+}
+
+bool Broker::try_erase(SubscriberId id, Slice& slice) {
+  for (const SubscriptionKind kind : {SubscriptionKind::kChannel, SubscriptionKind::kPattern}) {
+    for (const Names& names = subscriptions(id, kind); !names.empty();) {
+      if (slice.is_spent()) return false;
+      slice.charge_item(*names.begin());
+      unsubscribe(id, kind, std::string(*names.begin()));
+    }
+  }
   subscribers_.erase(id);
+  return true;
+}
+
+bool Broker::collect_garbage(Slice& slice) {
+  while (!removed_.empty() && try_erase(removed_.front(), slice)) removed_.pop_front();
+  return !removed_.empty();
 }
 
 bool Broker::subscribe(SubscriberId id, SubscriptionKind kind, std::string_view name,
@@ -54,84 +90,143 @@ size_t Broker::subscription_count(SubscriberId id) const {
   return subscriber.names[0].size() + subscriber.names[1].size();
 }
 
-void Broker::take_messages(SubscriberId id, bool is_resp3, size_t max_bytes, std::string* out) {
+void Broker::add_replies(SubscriberId id, std::string replies) {
   Subscriber& subscriber = subscribers_.at(id);
-  for (; !subscriber.backlog.empty() && out->size() < max_bytes; pop_message(subscriber)) {
+  if (subscriber.drop_reason) return;
+  ++subscriber.queued_replies;
+  push_message(subscriber, {std::move(replies), nullptr});
+  limit_backlogs();
+}
+
+bool Broker::take_messages(SubscriberId id, const Connection& connection, std::string* out) {
+  Subscriber& subscriber = subscribers_.at(id);
+  while (!subscriber.backlog.empty()) {
     const Message& message = subscriber.backlog.front();
-    out->append(is_resp3 ? ">" : "*").append(message.head).append(*message.body);
+    if (!message.body) {
+      out->append(message.head);
+      pop_message(subscriber);
+      continue;
+    }
+    if (out->size() >= kBatchBytes) break;
+    const size_t share = kCopiedBytes / size_t(message.body.use_count());
+    const size_t max_bytes = connection.has_memory ? std::max(share, kBatchBytes) : kBatchBytes;
+    const std::string_view rest = std::string_view(*message.body).substr(subscriber.taken_bytes);
+    const bool is_continued = subscriber.taken_bytes != 0;
+    if (!is_continued) {
+      if (rest.size() > max_bytes && !connection.is_idle) return true;
+      out->append(connection.is_resp3 ? ">" : "*").append(message.head);
+    }
+    out->append(rest.substr(0, max_bytes));
+    subscriber.taken_bytes += max_bytes;
+    if (rest.size() > max_bytes) return true;
+    pop_message(subscriber);
+    // Commands get a turn between two large messages.
+    if (is_continued && subscriber.queued_replies == 0) break;
   }
+  return subscriber.taken_bytes != 0 || subscriber.queued_replies != 0;
+}
+
+void Broker::push_message(Subscriber& subscriber, Message message) {
+  const uint64_t own_bytes = message.head.size() + kMessageOverheadBytes;
+  subscriber.backlog_bytes += own_bytes + (message.body ? message.body->size() : 0);
+  backlog_bytes_ += own_bytes;
+  subscriber.backlog.push_back(std::move(message));
 }
 
 void Broker::pop_message(Subscriber& subscriber) {
   const Message& message = subscriber.backlog.front();
   const uint64_t own_bytes = message.head.size() + kMessageOverheadBytes;
-  subscriber.backlog_bytes -= own_bytes + message.body->size();
+  subscriber.backlog_bytes -= own_bytes + (message.body ? message.body->size() : 0);
   backlog_bytes_ -= own_bytes + (message.body.use_count() == 1 ? message.body->size() : 0);
+  subscriber.queued_replies -= size_t{!message.body};
+  subscriber.taken_bytes = 0;
   subscriber.backlog.pop_front();
 }
 
-void Broker::drop(SubscriberId id, const char* reason) {
-  for (const SubscriptionKind kind : {SubscriptionKind::kChannel, SubscriptionKind::kPattern}) {
-    for (const std::string& name : Names(subscriptions(id, kind))) unsubscribe(id, kind, name);
+void Broker::limit_backlogs() {
+  const auto backlog_of = [](const auto& row) { return row.second.backlog_bytes; };
+  while (backlog_bytes_ > kMaxTotalBytes) {
+    const auto largest = std::max_element(
+        subscribers_.begin(), subscribers_.end(),
+        [&](const auto& a, const auto& b) { return backlog_of(a) < backlog_of(b); });
+    drop(largest->second, kBacklogReason);
   }
-  Subscriber& subscriber = subscribers_.at(id);
+}
+
+void Broker::drop(Subscriber& subscriber, const char* reason) {
+  if (subscriber.drop_reason) return;
   while (!subscriber.backlog.empty()) pop_message(subscriber);
   subscriber.drop_reason = reason;
-  if (reason) subscriber.wake();
+  subscriber.wake();
 }
 
 // ---- publishers
 
-size_t Broker::publish(std::string_view channel, std::string_view payload) {
-  size_t receivers = 0;
-  std::shared_ptr<std::string> body;
-  std::map<SubscriberId, const char*> dropped;
-  const auto deliver = [&](const std::set<SubscriberId>& ids, const std::string& head) {
+void Broker::deliver(const std::set<SubscriberId>& ids, const std::string& head,
+                     std::string_view channel, std::string_view payload, Delivery& delivery,
+                     Slice& slice) {
+  for (const SubscriberId id : ids) {
+    slice.charge_item(head);
+    Subscriber& subscriber = subscribers_.at(id);
+    if (subscriber.drop_reason) continue;
+    // Only the backlogs own a body, so that pop_message() recognizes the last reference.
+    std::shared_ptr<const std::string> body = delivery.body.lock();
     if (!body) {
-      body = std::make_shared<std::string>();
+      std::string encoded;
+      encoded.reserve(channel.size() + payload.size() + kMessageOverheadBytes);
       for (const std::string_view part : {channel, payload})
-        ReplyWriter(body.get(), false).bulk(part);
-      backlog_bytes_ += body->size();
+        ReplyWriter(&encoded, false).bulk(part);
+      slice.charge_item(encoded);
+      backlog_bytes_ += encoded.size();
+      delivery.body = body = std::make_shared<const std::string>(std::move(encoded));
     }
-    for (const SubscriberId id : ids) {
-      Subscriber& subscriber = subscribers_.at(id);
-      if (subscriber.backlog.empty()) subscriber.wake();
-      subscriber.backlog.push_back({head, body});
-      subscriber.backlog_bytes += head.size() + kMessageOverheadBytes + body->size();
-      backlog_bytes_ += head.size() + kMessageOverheadBytes;
-      if (subscriber.backlog_bytes > kMaxBacklogBytes) dropped[id] = kBacklogReason;
+    if (subscriber.backlog.empty()) subscriber.wake();
+    push_message(subscriber, {head, std::move(body)});
+    ++delivery.receivers;
+    if (subscriber.backlog_bytes > kMaxBacklogBytes) drop(subscriber, kBacklogReason);
+  }
+  limit_backlogs();
+}
+
+bool Broker::publish(std::string_view channel, std::string_view payload, Delivery& delivery,
+                     Slice& slice) {
+  if (!delivery.next_pattern) {
+    delivery.next_pattern.emplace();
+    const Topics& channels = topics(SubscriptionKind::kChannel);
+    slice.charge_item(channel);
+    if (const auto found = channels.find(channel); found != channels.end())
+      deliver(found->second, "3\r\n$7\r\nmessage\r\n", channel, payload, delivery, slice);
+  }
+  const Topics& patterns = topics(SubscriptionKind::kPattern);
+  for (auto next = patterns.lower_bound(*delivery.next_pattern); next != patterns.end();) {
+    const auto& [pattern, ids] = *next;
+    if (slice.is_spent()) {
+      delivery.next_pattern = pattern;
+      return false;
     }
-    receivers += ids.size();
-  };
-  const Topics& channels = topics(SubscriptionKind::kChannel);
-  if (const auto found = channels.find(channel); found != channels.end())
-    deliver(found->second, "3\r\n$7\r\nmessage\r\n");
-  GlobMatcher glob;
-  for (const auto& [pattern, ids] : topics(SubscriptionKind::kPattern)) {
+    if (const std::optional<std::string> end = end_of_mismatches(pattern, channel)) {
+      slice.charge_item(pattern);
+      next = patterns.lower_bound(*end);
+      continue;
+    }
+    GlobMatcher glob(kMaxStepsPerPattern);
     if (glob.matches(pattern, channel)) {
-      deliver(ids, encode_command(ArgumentList{"pmessage", pattern}).replace(0, 2, "4"));
+      deliver(ids, encode_command(ArgumentList{"pmessage", pattern}).replace(0, 2, "4"), channel,
+              payload, delivery, slice);
     } else if (glob.is_exhausted()) {
-      for (const SubscriberId id : ids) dropped[id] = "matching its pattern takes too long";
-      glob = {};
+      for (const SubscriberId id : ids)
+        drop(subscribers_.at(id), "matching its pattern takes too long");
     }
+    slice.charge(glob.steps());
+    ++next;
   }
-  body.reset();  // pop_message() recognizes the last reference
-  for (const auto& [id, reason] : dropped) drop(id, reason);
-  while (backlog_bytes_ > kMaxTotalBytes) {
-    const auto backlog_of = [](const auto& row) { return row.second.backlog_bytes; };
-    drop(std::max_element(
-             subscribers_.begin(), subscribers_.end(),
-             [&](const auto& a, const auto& b) { return backlog_of(a) < backlog_of(b); })
-             ->first,
-         kBacklogReason);
-  }
-  return receivers;
+  return true;
 }
 
 void Broker::record_loss(uint64_t published_us) {
-  for (const auto& [id, subscriber] : subscribers_) {
+  for (auto& [id, subscriber] : subscribers_) {
     if (subscription_count(id) != 0 && subscriber.subscribed_us <= published_us)
-      drop(id, "messages from another node were lost");
+      drop(subscriber, "messages from another node were lost");
   }
 }
 

@@ -121,16 +121,26 @@ Task Job::send(ClientRequest request, ClientReply* reply) {
 }
 
 Task Job::broadcast(Arguments command, std::vector<std::string>* replies, bool is_query) {
-  const std::string encoded = encode_command(command);
+  NodeCommand local(encode_command(command));
   ClientRequest request = session.make_database_request(Operation::kRedisBroadcast);
-  request.value = encoded;
+  request.value = local.encoded;
   request.all_replicas = is_query;
   ClientReply reply;
   co_await send(std::move(request), &reply);
   if (reply.kind == ClientReply::Kind::kError) co_return out().raw(reply.value);
+  size_t bytes = 0;
+  for (const std::string& response : reply.items) bytes += response.size();
+  for (bool is_done = false; !is_done;) {
+    session.host.with_services(
+        [&](NodeServices& services) { is_done = services.advance(local, slice); });
+    // A publication has no large result, and must not be abandoned.
+    if (const std::string error = is_query ? check_memory(bytes + local.reply.size()) : "";
+        !error.empty())
+      co_return out().raw(error);
+    if (!is_done) co_await yield();
+  }
   *replies = std::move(reply.items);
-  session.host.with_services(
-      [&](NodeServices& services) { replies->push_back(services.execute(encoded)); });
+  replies->push_back(std::move(local.reply));
 }
 
 bool Job::try_authorize(Permission permission, std::string_view bucket) {

@@ -1,54 +1,68 @@
 #include "core/redis/node_services.h"
 
-#include <vector>
+#include <utility>
 
 #include "core/redis/job.h"
-#include "core/types/redis/commands/glob.h"
 #include "core/types/redis/script/script.h"
 
 namespace vordb::redis {
 
 namespace {
 
-std::string list_topics(const Broker::Topics& topics, std::string_view pattern) {
-  std::vector<std::string_view> names;
-  size_t bytes = 0;
-  GlobMatcher glob;
-  for (const auto& [name, subscribers] : topics) {
-    if (!glob.matches(pattern, name)) continue;
-    names.push_back(name);
-    bytes += name.size() + 16;
-    if (bytes > kMaxValueBytes)
-      return encode_error("ERR the names on one node exceed 8 MB; use a narrower pattern");
+bool list_topics(const Broker::Topics& topics, std::string_view pattern, NodeCommand& command,
+                 Slice& slice) {
+  for (auto next = topics.lower_bound(command.next_name); next != topics.end(); ++next) {
+    const std::string& name = next->first;
+    if (slice.is_spent()) {
+      command.next_name = name;
+      return false;
+    }
+    const int64_t steps = command.glob.steps();
+    if (command.glob.matches(pattern, name)) ReplyWriter(&command.reply, false).bulk(name);
+    slice.charge_item(name);
+    slice.charge(command.glob.steps() - steps);
+    if (command.reply.size() > kMaxValueBytes || command.glob.is_exhausted()) {
+      command.reply =
+          encode_error(command.glob.is_exhausted()
+                           ? kExpensivePatternError
+                           : "ERR the names on one node exceed 8 MB; use a narrower pattern");
+      break;
+    }
   }
-  return glob.is_exhausted() ? encode_error(kExpensivePatternError) : encode_command(names);
+  return true;
 }
 
 }  // namespace
 
-std::string NodeServices::execute(std::string_view command) {
-  ArgumentList args;
-  std::string reply;
-  ReplyWriter out(&reply, /*is_resp3=*/false);
-  if (!take_command(command, &args)) return reply;
+NodeCommand::NodeCommand(std::string command) : encoded(std::move(command)) {
+  if (std::string_view input = encoded; !take_command(input, &arguments)) arguments = {""};
+}
+
+bool NodeServices::advance(NodeCommand& command, Slice& slice) {
+  const Arguments args = command.arguments;
+  ReplyWriter out(&command.reply, /*is_resp3=*/false);
   const Broker::Topics& channels = broker.topics(SubscriptionKind::kChannel);
   if (args[0] == "publish" && args.size() == 3) {
-    out.integer(int64_t(broker.publish(args[1], args[2])));
+    if (!broker.publish(args[1], args[2], command.delivery, slice)) return false;
+    out.integer(int64_t(command.delivery.receivers));
   } else if (args[0] == "numsub") {
-    for (const std::string_view name : Arguments(args).subspan(1)) {
-      const auto channel = channels.find(name);
+    for (size_t& next = command.next_argument; next < args.size(); ++next) {
+      if (slice.is_spent()) return false;
+      slice.charge_item(args[next]);
+      const auto channel = channels.find(args[next]);
       out.integer(channel == channels.end() ? 0 : int64_t(channel->second.size()));
     }
   } else if (args[0] == "channels" && args.size() == 2) {
-    reply = list_topics(channels, args[1]);
+    return list_topics(channels, args[1], command, slice);
   } else if (args[0] == "patterns") {
-    reply = list_topics(broker.topics(SubscriptionKind::kPattern), "*");
+    return list_topics(broker.topics(SubscriptionKind::kPattern), "*", command, slice);
   } else if (args[0] == "load" && args.size() == 2) {
+    slice.charge(int64_t(args[1].size()));
     scripts.add(sha1_hex(args[1]), args[1]);
   } else if (args[0] == "flush") {
     scripts = {};
   }
-  return reply;
+  return true;
 }
 
 }  // namespace vordb::redis

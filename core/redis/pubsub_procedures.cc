@@ -1,7 +1,7 @@
 // Pub/sub (P1 in docs/internals/scripts.md). It stores nothing, and ignores the selected database.
+#include <algorithm>
 #include <utility>
 
-#include "core/base/sort_unique.h"
 #include "core/redis/job.h"
 
 namespace vordb::redis::procedure {
@@ -15,43 +15,67 @@ SubscriptionKind kind_of(Arguments args) {
   return to_lower(args[0][0]) == 'p' ? SubscriptionKind::kPattern : SubscriptionKind::kChannel;
 }
 
-// Calls `change` with the broker. The messages that have arrived so far precede its replies.
-void change_subscriptions(Job& job, absl::FunctionRef<void(Broker&)> change) {
+// Calls `change` with the broker, once per slice, until it returns true. Its replies join the
+// subscriber's backlog, so that each is in order with the messages.
+Task change_subscriptions(Job& job, std::function<bool(Broker&)> change) {
   Session& session = job.session;
-  session.host.with_services([&](NodeServices& services) {
-    Broker& broker = services.broker;
-    if (!std::exchange(session.is_subscriber, true))
-      broker.add_subscriber(session.client.id, session.host.make_waker());
-    broker.take_messages(session.client.id, session.client.is_resp3, SIZE_MAX, &job.output);
-    change(broker);
-    session.client.subscriptions = broker.subscription_count(session.client.id);
-    session.client.patterns =
-        broker.subscriptions(session.client.id, SubscriptionKind::kPattern).size();
-  });
+  for (bool is_done = false; !is_done;) {
+    session.host.with_services([&](NodeServices& services) {
+      Broker& broker = services.broker;
+      if (session.subscriber == 0)
+        session.subscriber = broker.add_subscriber(session.host.make_waker());
+      is_done = change(broker);
+      broker.add_replies(session.subscriber, std::exchange(job.output, {}));
+      session.client.subscriptions = broker.subscription_count(session.subscriber);
+      session.client.patterns =
+          broker.subscriptions(session.subscriber, SubscriptionKind::kPattern).size();
+    });
+    session.awaits_messages = true;
+    if (!is_done) co_await job.yield();
+  }
   session.update_client_list();
 }
 
 void confirm(Job& job, Arguments args, std::optional<std::string_view> name, const Broker& broker) {
+  job.slice.charge_item(name.value_or(""));
   ReplyWriter out = job.out();
   out.push(3);
   out.bulk(to_lower(args[0]));
   name ? out.bulk(*name) : out.null();
-  out.integer(int64_t(broker.subscription_count(job.session.client.id)));
+  out.integer(int64_t(broker.subscription_count(job.session.subscriber)));
 }
 
-// Collects the distinct names that all nodes return. Writes the error if there is one.
-Task collect_names(Job& job, Arguments query, std::optional<std::vector<std::string>>* names) {
+// Replies with the distinct names that all nodes return, or with their number.
+Task merge_names(Job& job, Arguments query, bool counts_only) {
   std::vector<std::string> replies;
   co_await job.broadcast(query, &replies);
   if (replies.empty()) co_return;
-  std::vector<std::string> all;
-  for (std::string_view reply : replies) {
-    if (is_error(reply)) co_return job.out().raw(reply);
-    for (int64_t count = take_number(reply); count > 0 && !reply.empty(); --count)
-      all.emplace_back(take_bulk(reply));
+  if (const auto error = std::ranges::find_if(replies, is_error); error != replies.end())
+    co_return job.out().raw(*error);
+  // The unread part of each reply, by its next name.
+  std::multimap<std::string_view, std::string_view> unread;
+  const auto add = [&](std::string_view rest) {
+    if (rest.empty()) return;
+    const std::string_view name = take_bulk(rest);
+    unread.emplace(name, rest);
+  };
+  for (const std::string& reply : replies) add(reply);
+  std::string names;
+  size_t count = 0;
+  for (std::string_view last; !unread.empty();) {
+    const auto [name, rest] = *unread.begin();
+    unread.erase(unread.begin());
+    add(rest);
+    if (count == 0 || name != last) {
+      ++count;
+      if (!counts_only) ReplyWriter(&names, false).bulk(name);
+    }
+    last = name;
+    job.slice.charge_item(name);
+    if (job.slice.is_spent()) co_await job.yield();
   }
-  sort_unique(all);
-  *names = std::move(all);
+  counts_only ? job.out().integer(int64_t(count)) : job.out().array(count);
+  job.output += names;
 }
 
 }  // namespace
@@ -65,28 +89,35 @@ Task subscribe(Job& job, Arguments args) {
   for (const std::string_view name : args.subspan(1)) {
     if (name.size() > limit) co_return job.out().error(oversize_error("name", name.size(), limit));
   }
-  change_subscriptions(job, [&](Broker& broker) {
-    for (const std::string_view name : args.subspan(1)) {
-      if (!broker.subscribe(job.session.client.id, kind, name, job.session.host.monotonic_us()))
-        return job.out().error("OOM the node's subscriptions exceed 256 MiB; use another node");
-      confirm(job, args, name, broker);
+  size_t next = 1;
+  const auto change = [&](Broker& broker) {
+    const uint64_t now_us = job.session.host.monotonic_us();
+    for (; next < args.size() && !job.slice.is_spent(); ++next) {
+      if (!broker.subscribe(job.session.subscriber, kind, args[next], now_us)) {
+        job.out().error("OOM the node's subscriptions exceed 256 MiB; use another node");
+        return true;
+      }
+      confirm(job, args, args[next], broker);
     }
-  });
+    return next == args.size();
+  };
+  co_await change_subscriptions(job, change);
 }
 
 Task unsubscribe(Job& job, Arguments args) {
-  const Broker::SubscriberId id = job.session.client.id;
-  change_subscriptions(job, [&](Broker& broker) {
-    std::vector<std::string> names(args.begin() + 1, args.end());
-    const Broker::Names& all = broker.subscriptions(id, kind_of(args));
-    if (names.empty()) names.assign(all.begin(), all.end());
-    if (names.empty()) confirm(job, args, std::nullopt, broker);
-    for (const std::string& name : names) {
-      broker.unsubscribe(id, kind_of(args), name);
+  size_t next = 1;
+  const auto change = [&](Broker& broker) {
+    const Broker::Names& all = broker.subscriptions(job.session.subscriber, kind_of(args));
+    const auto is_done = [&] { return args.size() == 1 ? all.empty() : next == args.size(); };
+    if (is_done()) confirm(job, args, std::nullopt, broker);
+    while (!is_done() && !job.slice.is_spent()) {
+      const std::string name(args.size() == 1 ? std::string_view(*all.begin()) : args[next++]);
+      broker.unsubscribe(job.session.subscriber, kind_of(args), name);
       confirm(job, args, name, broker);
     }
-  });
-  co_return;
+    return is_done();
+  };
+  co_await change_subscriptions(job, change);
 }
 
 Task publish(Job& job, Arguments args) {
@@ -107,17 +138,13 @@ Task pubsub_channels(Job& job, Arguments args) {
   const ArgumentList query{"channels", args.size() == 3 ? args[2] : "*"};
   if (query[1].size() > kMaxPatternBytes)
     co_return job.out().error(oversize_error("pattern", query[1].size(), kMaxPatternBytes));
-  std::optional<std::vector<std::string>> names;
-  co_await collect_names(job, query, &names);
-  if (names) append_command(ArgumentList(names->begin(), names->end()), &job.output);
+  co_await merge_names(job, query, /*counts_only=*/false);
 }
 
 Task pubsub_numpat(Job& job, Arguments) {
   if (!job.try_authorize(Permission::kRead, kPubSubResource)) co_return;
   const ArgumentList query{"patterns"};
-  std::optional<std::vector<std::string>> names;
-  co_await collect_names(job, query, &names);
-  if (names) job.out().integer(int64_t(names->size()));
+  co_await merge_names(job, query, /*counts_only=*/true);
 }
 
 Task pubsub_numsub(Job& job, Arguments args) {
@@ -136,6 +163,8 @@ Task pubsub_numsub(Job& job, Arguments args) {
     for (std::string_view& reply : unread) sum += uint64_t(take_number(reply));
     job.out().bulk(channel);
     job.out().integer(int64_t(sum));
+    job.slice.charge_item(channel);
+    if (job.slice.is_spent()) co_await job.yield();
   }
 }
 

@@ -233,8 +233,8 @@ void Session::cache_script(std::string_view source) {
   host.with_services([&](NodeServices& services) { services.scripts.add(hash, source); });
 }
 
-const char* Session::take_messages(size_t max_bytes, std::string* out) {
-  if (!is_subscriber) return nullptr;
+const char* Session::take_messages(bool is_idle, bool has_memory, std::string* out) {
+  if (subscriber == 0) return nullptr;
   if (client.subscriptions != 0 &&
       !has_permission(host.configuration(), host.user(), Permission::kRead, kPubSubResource))
     return "its user lacks the permission to read messages";
@@ -242,16 +242,20 @@ const char* Session::take_messages(size_t max_bytes, std::string* out) {
   if (client.subscriptions != 0 && !host.is_ready()) return "its node is not ready";
   const char* reason = nullptr;
   host.with_services([&](NodeServices& services) {
-    services.broker.take_messages(client.id, client.is_resp3, max_bytes, out);
-    reason = services.broker.drop_reason(client.id);
+    awaits_messages =
+        services.broker.take_messages(subscriber, {client.is_resp3, is_idle, has_memory}, out);
+    reason = services.broker.drop_reason(subscriber);
   });
   return reason;
 }
 
 void Session::end_subscriptions() {
   client.subscriptions = client.patterns = 0;
-  if (!std::exchange(is_subscriber, false)) return;
-  host.with_services([&](NodeServices& services) { services.broker.remove_subscriber(client.id); });
+  awaits_messages = false;
+  if (subscriber == 0) return;
+  host.with_services(
+      [&](NodeServices& services) { services.broker.remove_subscriber(subscriber); });
+  subscriber = 0;
 }
 
 Job* Session::last_conflict(const CommandScope& scope, std::list<Job>::iterator end) {

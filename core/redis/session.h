@@ -75,10 +75,10 @@ class Session {
   // fail.
   void drain() { is_draining_ = true; }
 
-  // Appends the pub/sub messages that have arrived, until `out` has `max_bytes`. Returns the reason
-  // if the connection must be closed instead, and otherwise null.
-  const char* take_messages(size_t max_bytes, std::string* out);
-  // Must be called before a session with `is_subscriber` is destroyed.
+  // Calls Broker::take_messages(), and updates `awaits_messages`. Returns the reason if the
+  // connection must be closed instead, and otherwise null.
+  const char* take_messages(bool is_idle, bool has_memory, std::string* out);
+  // Must be called before a session with a `subscriber` is destroyed.
   void end_subscriptions();
 
   // The approximate memory usage of the jobs and the queued transaction.
@@ -88,7 +88,9 @@ class Session {
   SessionHost& host;
   ClientInfo client;
   std::optional<Transaction> transaction;  // set between MULTI and EXEC
-  bool is_subscriber = false;              // the Broker knows this session
+  Broker::SubscriberId subscriber = 0;     // 0: the broker does not know this session
+  // No command may start before the next take_messages(), because its reply would be misplaced.
+  bool awaits_messages = false;
 
   // Whether disconnect() or drain() has been called.
   bool is_ending() const { return is_disconnected_ || is_draining_; }

@@ -246,6 +246,7 @@ void encode_body(const BroadcastReply& from, pb::PeerMessage* out) {
   to->set_stream(from.stream);
   to->set_offset(from.offset);
   to->set_result(from.result);
+  to->set_is_busy(from.is_busy);
 }
 
 PlacementId placement_of(const pb::PeerMessage& message) {
@@ -418,7 +419,8 @@ absl::Status decode_body(const pb::PeerMessage& message, Broadcast* to) {
 
 absl::Status decode_body(const pb::PeerMessage& message, BroadcastReply* to) {
   const pb::BroadcastReply& from = message.broadcast_reply();
-  *to = {message.from_node(), from.query(), from.stream(), from.offset(), from.result()};
+  *to = {message.from_node(), from.query(),  from.stream(),
+         from.offset(),       from.result(), from.is_busy()};
   return absl::OkStatus();
 }
 

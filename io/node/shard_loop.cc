@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "io/net/steady_time.h"
+#include "io/redis/turn_budget.h"
+
 namespace vordb::io {
 namespace {
 
@@ -23,12 +26,15 @@ ShardLoop::ShardLoop(Options options, RocksStore& store, NodeAdmin& admin, PeerL
       work_guard_(boost::asio::make_work_guard(loop_)),
       tick_timer_(loop_),
       telemetry_(options_.index, logger),
-      network_(
-          options_.node.shards,
-          {routes_.to_shard,
-           [this](ClientId client, ClientReply&& reply) { on_reply(client, std::move(reply)); },
-           routes_.to_operator, &peers,
-           [this](const Broadcast& message) { return options_.redis_node->receive(message); }}),
+      network_(options_.node.shards, {routes_.to_shard,
+                                      [this](ClientId client, ClientReply&& reply) {
+                                        on_reply(client, std::move(reply));
+                                      },
+                                      routes_.to_operator, &peers,
+                                      [this](const Broadcast& message) {
+                                        inbox_.add(message, steady_us());
+                                        schedule_inbox();
+                                      }}),
       disk_(std::make_unique<RocksDisk>(store,
                                         [this, &store](std::vector<DiskEvent> events) {
                                           post_disk_events(std::move(events), store.read_pool());
@@ -127,6 +133,24 @@ void ShardLoop::end_peer_batch() {
   open_turn();
 }
 
+void ShardLoop::schedule_inbox() {
+  if (std::exchange(is_inbox_scheduled_, true)) return;
+  boost::asio::post(loop_, [this] {
+    is_inbox_scheduled_ = false;
+    std::vector<Envelope> messages;
+    bool has_work = true;
+    for (const uint64_t end_us = steady_us() + TurnBudget::kSliceUs;
+         has_work && steady_us() < end_us;) {
+      options_.redis_node->with_services(
+          [&](redis::NodeServices& services) { has_work = inbox_.advance(services, &messages); });
+    }
+    if (std::optional<Envelope> change = inbox_.take_load_change())
+      messages.push_back(*std::move(change));
+    if (!messages.empty()) deliver(std::move(messages));
+    if (has_work) schedule_inbox();
+  });
+}
+
 void ShardLoop::set_secrets(const NodeSecrets& secrets) {
   access_.tls.set_context(secrets.tls);
   certificate_ = secrets.certificate;
@@ -221,6 +245,7 @@ void ShardLoop::schedule_tick() {
     clock_.refresh();
     shard_.tick(env_for(RecordKind::kTick));
     if (drain_ && !drain_->keeps_failing && is_executing_requests()) drain_->observer.on_progress();
+    if (options_.index == 0) schedule_inbox();  // it also collects the broker's garbage
     open_turn();
     schedule_tick();
   });

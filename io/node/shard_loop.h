@@ -15,6 +15,7 @@
 #include <thread>
 #include <vector>
 
+#include "core/redis/inbox.h"
 #include "core/shard/shard.h"
 #include "io/http/http_server.h"
 #include "io/keyspace/keyspace_monitor.h"
@@ -127,6 +128,7 @@ class ShardLoop final : public Backend {
   void on_peer_message(uint16_t shard, ReceivedMessage& received);
   void handle_peer_message(const ReceivedMessage& received);
   void end_peer_batch();
+  void schedule_inbox();
   // Returns the Env to use for a call into shard_. If the flight recorder is enabled, it first
   // records the call's arguments.
   template <typename... T>
@@ -163,6 +165,8 @@ class ShardLoop final : public Backend {
   // The number of peer messages that other shards have forwarded here and that are still queued.
   std::atomic<uint64_t> peer_messages_waiting_{0};
   std::shared_ptr<SharedPeerState> peer_shared_;
+  redis::Inbox inbox_;  // used only on shard 0
+  bool is_inbox_scheduled_ = false;
   struct Drain {
     DrainObserver observer;
     uint64_t failing_since_us = 0;  // the first failure after the latest success; 0: none

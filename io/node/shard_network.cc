@@ -119,13 +119,7 @@ void ShardNetwork::reply(ClientId client, ClientReply&& reply) {
   routes_.to_client(client, std::move(reply));
 }
 
-void ShardNetwork::deliver_broadcast(const Broadcast& message) {
-  std::string result = routes_.to_sessions(message);
-  if (message.query == 0) return;
-  // Shard 0 receives the broadcasts. The envelope's own shard is one of the other node.
-  outboxes_[0].push_back(make_reply(message, std::move(result)));
-  has_local_messages_ = true;
-}
+void ShardNetwork::deliver_broadcast(const Broadcast& message) { routes_.to_sessions(message); }
 
 void ShardNetwork::reply_to_operator(ClusterChangeReply&& reply) {
   routes_.to_operator(std::move(reply));

@@ -30,8 +30,8 @@ class ShardNetwork final : public Network {
     std::function<void(ClusterChangeReply reply)> to_operator = {};
     // The connections to other nodes. If null, messages to other nodes are dropped.
     PeerLinkPool* peers = nullptr;
-    // Executes a broadcast on this node, and returns its result.
-    std::function<std::string(const Broadcast& message)> to_sessions = {};
+    // Implements deliver_broadcast(). Shard 0 only.
+    std::function<void(const Broadcast& message)> to_sessions = {};
   };
 
   ShardNetwork(uint16_t shards, Routes routes) : routes_(std::move(routes)), outboxes_(shards) {}

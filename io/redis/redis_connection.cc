@@ -20,7 +20,6 @@ constexpr uint64_t kLargeRedisBytes = 64u << 10;
 // The reply bytes that one connection may buffer. Beyond this, large results of reads are rejected.
 constexpr uint64_t kMaxHeldReplyBytes = 192u << 20;
 
-constexpr size_t kMessageBatchBytes = 32u << 10;
 constexpr char kSlowLogThreshold[] = "slowlog-log-slower-than";
 
 // A web page can make a browser send an HTTP request whose body consists of inline commands.
@@ -131,7 +130,7 @@ bool RedisConnection::is_backlogged() const {
 }
 
 bool RedisConnection::prepare_read() {
-  if (has_parsed_command_ || is_backlogged()) return false;
+  if (has_parsed_command_ || session_.awaits_messages || is_backlogged()) return false;
   reserve_input(parser_.expected_bytes());
   update_held_bytes();
   if (in_.capacity() <= FrameBuffer::kSmallBytes || try_make_room()) return true;
@@ -167,12 +166,14 @@ void RedisConnection::handle_input() {
   run_slice([this](uint64_t end_us) {
     session_.resume_jobs();
     start_commands(end_us);
-    if (session_.is_subscriber) send_messages();
+    if (session_.subscriber != 0) send_messages();
   });
 }
 
 void RedisConnection::start_commands(uint64_t end_us) {
-  while (!is_closed_ && !close_when_done_ && !is_paused() && !is_backlogged() && parse_next()) {
+  while (!is_closed_ && !close_when_done_ && !is_paused() && !is_backlogged()) {
+    if (session_.awaits_messages) send_messages();
+    if (is_closed_ || session_.awaits_messages || !parse_next()) return;
     if (!parser_.arguments().empty() &&
         (!session_.can_start(parser_.arguments()) || awaits_key_counts()))
       return;
@@ -274,10 +275,7 @@ void RedisConnection::fail_and_close(std::string_view error) {
 
 // The backlog stays in the broker, where subscribers share it. Each completed write takes more.
 void RedisConnection::send_messages() {
-  const size_t before = out_.size();
-  const char* reason = session_.take_messages(kMessageBatchBytes, &out_);
-  if (out_.size() > before + 2 * kMessageBatchBytes && !try_make_room())
-    reason = "too many large messages are buffered";
+  const char* const reason = session_.take_messages(ring_.empty(), is_within_budget(), &out_);
   if (!reason) return;
   shared_->metrics.on_connection_rejected(Protocol::kRedis);
   login_.record_rejection(login_.user(), "subscribe", "",

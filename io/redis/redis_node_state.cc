@@ -83,14 +83,6 @@ std::vector<redis::ClientInfo> RedisNodeState::clients() const {
   return all;
 }
 
-std::string RedisNodeState::receive(const Broadcast& message) {
-  const std::lock_guard lock(services_mutex_);
-  const uint64_t now_us = steady_us();
-  if (message.follows_loss)
-    services_.broker.record_loss(now_us - std::min(now_us, message.previous_age_us));
-  return services_.execute(message.command);
-}
-
 std::map<std::string, std::string> RedisNodeState::parameters() const {
   const std::lock_guard lock(mutex_);
   return parameters_;

@@ -10,7 +10,6 @@
 #include <string_view>
 #include <vector>
 
-#include "core/api/messages.h"
 #include "core/redis/session_host.h"
 
 namespace vordb::io {
@@ -40,11 +39,12 @@ class RedisNodeState {
   bool set_parameter(const std::string& name, std::string_view value);
 
   void with_services(absl::FunctionRef<void(redis::NodeServices&)> use) {
+    // A thread that works slice by slice would otherwise retake the lock before a waiter wakes up.
+    std::unique_lock first_in_line(turnstile_);
     const std::lock_guard lock(services_mutex_);
+    first_in_line.unlock();
     use(services_);
   }
-  // Executes a command from another node, and returns its result.
-  std::string receive(const Broadcast& message);
 
  private:
   const std::string version_;
@@ -53,6 +53,7 @@ class RedisNodeState {
   std::atomic<uint16_t> port_ = 0;
   KeyspaceMonitor* keyspace_ = nullptr;
 
+  std::mutex turnstile_;
   std::mutex services_mutex_;
   redis::NodeServices services_;
 

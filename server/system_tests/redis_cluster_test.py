@@ -210,6 +210,29 @@ class ClusterTest(RedisTest):
         self.assertEqual([c.call("GET", "k"), b.call("UNSUBSCRIBE"), b.call("GET", "k")],
                          [None, [b"unsubscribe", b"news", 0], None])
 
+    def test_long_lists_of_subscriptions(self):
+        a, b = self.start(2)
+        names = [b"%d" % number for number in range(3000)]
+        for client, part in (self.connect(self.nodes[0].redis_port), names[:2000]), (b, names[1000:]):
+            client.socket.sendall(encode("SUBSCRIBE", *part) + encode("PING"))
+            self.assertEqual([plain(client.read())[1] for _ in [*part, "PING"]], [*part, b""])
+        self.assertEqual(a.call("PUBSUB", "CHANNELS"), sorted(names))
+        self.assertEqual(a.call("PUBSUB", "NUMSUB", *names)[1::2], [1] * 1000 + [2] * 1000 + [1] * 1000)
+        b.socket.sendall(encode("UNSUBSCRIBE") + encode("PING"))
+        self.assertEqual([plain(b.read())[2] for _ in range(2000)], list(reversed(range(2000))))
+        self.assertEqual(plain(b.read()), b"PONG")
+
+    def test_a_large_message_reaches_many_subscribers(self):
+        (publisher,) = self.start(1)
+        subscribers = [self.connect(self.nodes[0].redis_port) for _ in range(60)]
+        for subscriber in subscribers:
+            subscriber.call("SUBSCRIBE", "c")
+        message = b"x" * 7_000_000
+        self.assertEqual(publisher.call("PUBLISH", "c", message), 60)
+        for subscriber in subscribers:
+            self.assertTrue(subscriber.call("UNSUBSCRIBE") == [b"message", b"c", message])
+            self.assertEqual(plain(subscriber.read()), [b"unsubscribe", b"c", 0])
+
     def test_a_subscriber_that_does_not_read_is_disconnected(self):
         a, b = self.start(2)
         b.call("SUBSCRIBE", "c")

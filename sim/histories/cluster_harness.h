@@ -60,6 +60,11 @@ class ClusterHarness : public TestCluster {
   bool inject(size_t node, const pb::PeerMessage& message) {
     return deliver(node, {number(node)}, message);
   }
+  // Delivers a message from the node's driver, and calls settle().
+  void send_local(size_t node, Envelope envelope) {
+    edit(node).local_messages.push_back(std::move(envelope));
+    settle();
+  }
   // Returns the number of messages that the node's shards rejected as malformed.
   uint64_t rejected_messages(size_t node) const { return rejections_.at(node).count; }
   // Returns the error text of the latest rejection.

@@ -26,6 +26,13 @@ ClientRequest redis_request(const std::string& command) {
   return request;
 }
 
+ClientRequest publication() {
+  ClientRequest request;
+  request.operation = Operation::kRedisBroadcast;
+  request.value = "message";
+  return request;
+}
+
 // All commands use the key `k`. Its first home is `a`, and the other owners are `b` and `c`.
 struct Cluster {
   Cluster() {
@@ -332,6 +339,20 @@ TEST_CASE_FIXTURE(Cluster, "P1: a publisher waits for a slow member, but only fo
   harness.run_for(200);
   REQUIRE(harness.broadcasts(b).size() == 1);
   CHECK(harness.broadcasts(b)[0].follows_loss);
+}
+
+TEST_CASE_FIXTURE(Cluster, "P1: a publisher waits for a busy member as long as it responds") {
+  const auto report_load = [&](bool is_busy) {
+    harness.send_local(b, {{ActorKind::kCoordinator, 0, {}}, BroadcastReply{.is_busy = is_busy}});
+  };
+  REQUIRE(harness.execute(a, publication()));
+  report_load(true);
+  const ClientId waiting = harness.submit(a, publication());
+  harness.run_for(3'000);
+  CHECK_FALSE(harness.reply(waiting));
+  report_load(false);
+  CHECK(harness.reply(waiting));
+  CHECK(harness.broadcasts(b).size() == 2);
 }
 
 TEST_CASE_FIXTURE(Cluster, "L3: a query is repeated until all members have responded") {
