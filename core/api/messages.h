@@ -272,12 +272,15 @@ struct Broadcast {
   uint64_t offset = 0;
   uint64_t previous_age_us = 0;  // the time since the stream's previous publication
   bool wants_ack = false;
-  bool follows_loss = false;  // set by the receiver: that previous publication has not arrived
+  bool is_last = false;       // the process publishes nothing after `offset`
+  bool follows_loss = false;  // set by the receiver: that previous publication may not have arrived
 
   std::string command = {};  // in RESP; empty if the message only reports the offset
   // Set only within a node: `shard` passes this client's publication to shard 0, which sends it.
+  // With `is_last`, the driver ends the stream, and this client gets a reply when the node may
+  // exit.
   std::optional<ClientId> client = {};
-  VORDB_FIELDS(Broadcast, from, shard, query, stream, offset, previous_age_us, wants_ack,
+  VORDB_FIELDS(Broadcast, from, shard, query, stream, offset, previous_age_us, wants_ack, is_last,
                follows_loss, command, client)
 };
 
@@ -290,8 +293,9 @@ struct BroadcastReply {
   std::string result = {};
   // The node is behind with its publications. Its driver reports each change with `from` 0.
   bool is_busy = false;
+  bool has_ended = false;               // the node has received the end of the stream
   std::optional<ClientId> client = {};  // only within a node: this client's publication is sent
-  VORDB_FIELDS(BroadcastReply, from, query, stream, offset, result, is_busy, client)
+  VORDB_FIELDS(BroadcastReply, from, query, stream, offset, result, is_busy, has_ended, client)
 };
 
 // Coordinator -> the key's shard on the same node: add the writes that a reply shows to the node

@@ -1,6 +1,9 @@
 #include "core/coordinator/broadcaster.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "core/base/tick.h"
 
 namespace vordb::coordinator {
 
@@ -14,6 +17,8 @@ constexpr uint64_t kUnavailableWindowBytes = 32 << 10;
 constexpr uint64_t kPublicationOverheadBytes = 64;
 constexpr uint64_t kBroadcastTimeoutUs = 1'000'000;
 constexpr uint64_t kQueryRetryUs = 200'000;
+// A broken connection is back sooner, and a node that has left has ended its stream by then.
+constexpr uint32_t kMaxAbsentTicks = 2'000 / kTickMs;
 // Per shard. Each member's response can have 8 MB.
 constexpr size_t kMaxQueriesInFlight = 4;
 // A message of an earlier process can arrive after those of its successor.
@@ -44,6 +49,11 @@ void finish_broadcast(ClientId client, std::vector<std::string> responses, Turn&
   turn.env.network.reply(client, std::move(reply));
 }
 
+// The subscribers cannot know whether the process has published anything that they have missed.
+void report_failed_process(NodeNumber node, Turn& turn) {
+  turn.env.network.deliver_broadcast({.from = node, .follows_loss = true});
+}
+
 }  // namespace
 
 void Broadcaster::submit(ClientRequest&& request, Turn& turn) {
@@ -62,17 +72,18 @@ void Broadcaster::submit(ClientRequest&& request, Turn& turn) {
 void Broadcaster::tick(Turn& turn) {
   std::erase_if(receivers_,
                 [&](const auto& row) { return !turn.configuration.is_member(row.first); });
-  std::erase_if(inbound_,
-                [&](const auto& row) { return !turn.configuration.is_member(row.first); });
-  // An empty publication requests an acknowledgement, and reveals the loss of the last ones.
+  std::erase_if(inbound_, [&](const auto& row) { return !turn.configuration.member(row.first); });
+  if (shard_ == 0) {
+    check_processes(turn);
+    check_absences(turn);
+    advance_end(/*sends_probes=*/true, turn);
+  }
   for (auto& [node, progress] : receivers_) {
-    if (!turn.peers.is_available(node)) {
-      progress.released = offset_;
-    } else if (progress.acknowledged < offset_ || progress.is_busy) {
-      Broadcast probe = stream_position(turn);
-      probe.wants_ack = true;
-      send_broadcast(node, std::move(probe), turn);
-    }
+    const bool is_awaited = !progress.is_confirmed && !waiting_.empty();
+    if (!is_reachable(node, turn)) progress.released = offset_;
+    if (is_reachable(node, turn) ? progress.acknowledged < offset_ || progress.is_busy || is_awaited
+                                 : is_awaited)
+      probe(node, turn);
   }
   send_waiting(turn);
   for (auto next = queries_.begin(); next != queries_.end();) advance_query(next++->first, turn);
@@ -85,9 +96,15 @@ Broadcaster::Receiver& Broadcaster::receiver(NodeNumber node) {
   return receivers_.try_emplace(node, Receiver{.released = offset_}).first->second;
 }
 
+// A member that has just started can respond before the failure detector knows of it.
+bool Broadcaster::is_reachable(NodeNumber node, const Turn& turn) {
+  return turn.peers.is_available(node) ||
+         turn.env.clock.monotonic_us() < receiver(node).responsive_until_us;
+}
+
 bool Broadcaster::has_room(NodeNumber node, const Turn& turn) {
   return offset_ - receiver(node).released <
-         (turn.peers.is_available(node) ? kBroadcastWindowBytes : kUnavailableWindowBytes);
+         (is_reachable(node, turn) ? kBroadcastWindowBytes : kUnavailableWindowBytes);
 }
 
 Broadcast Broadcaster::stream_position(const Turn& turn) const {
@@ -97,7 +114,21 @@ Broadcast Broadcaster::stream_position(const Turn& turn) const {
           .previous_age_us = turn.env.clock.monotonic_us() - last_publication_us_};
 }
 
+// An empty publication requests an acknowledgement, and reveals the loss of the last ones.
+void Broadcaster::probe(NodeNumber node, Turn& turn) const {
+  Broadcast message = stream_position(turn);
+  message.wants_ack = true;
+  message.is_last = end_.has_value();
+  send_broadcast(node, std::move(message), turn);
+}
+
 void Broadcaster::enqueue(ClientId client, uint16_t shard, std::string command, Turn& turn) {
+  for (const NodeNumber node : other_members(turn)) {
+    const Receiver& progress = receiver(node);
+    if (waiting_.empty() && !progress.is_confirmed && !progress.is_stalled &&
+        !turn.peers.is_suspected(node))
+      probe(node, turn);
+  }
   waiting_.push_back(
       {client, std::move(command), turn.env.clock.monotonic_us() + kBroadcastTimeoutUs, shard});
   send_waiting(turn);
@@ -106,10 +137,13 @@ void Broadcaster::enqueue(ClientId client, uint16_t shard, std::string command, 
 // Whether the first waiting publication must wait for this member.
 bool Broadcaster::must_wait(NodeNumber node, const Turn& turn) {
   Receiver& progress = receiver(node);
-  if (progress.is_stalled || !turn.peers.is_available(node)) return false;
-  if (!progress.is_busy && has_room(node, turn)) return false;
+  if (progress.is_stalled || turn.peers.is_suspected(node)) return false;
+  // After the start of either node, the member discards messages until it has accepted the process.
+  const bool is_ready = progress.is_confirmed && !progress.is_busy;
+  if (progress.is_confirmed && !is_reachable(node, turn)) return false;
+  if (is_ready && has_room(node, turn)) return false;
   // A slow link to another site must not delay the publisher. Its subscribers learn of the loss.
-  const bool is_slow_link = !progress.is_busy && turn.configuration.site_of(node) != turn.site.id;
+  const bool is_slow_link = is_ready && turn.configuration.site_of(node) != turn.site.id;
   progress.is_stalled =
       is_slow_link || turn.env.clock.monotonic_us() >=
                           std::max(waiting_.front().deadline_us, progress.responsive_until_us);
@@ -119,7 +153,7 @@ bool Broadcaster::must_wait(NodeNumber node, const Turn& turn) {
 void Broadcaster::send_waiting(Turn& turn) {
   while (!waiting_.empty()) {
     for (const NodeNumber node : other_members(turn)) {
-      if (must_wait(node, turn)) return;
+      if (!end_ && must_wait(node, turn)) return;
     }
     Request request = std::move(waiting_.front());
     waiting_.pop_front();
@@ -128,6 +162,7 @@ void Broadcaster::send_waiting(Turn& turn) {
 }
 
 void Broadcaster::publish(Request&& request, Turn& turn) {
+  if (end_) return finish_publication(request, /*has_ended=*/true, turn);
   const uint64_t end = offset_ + stream_bytes(request.command);
   const uint64_t ack_interval = kBroadcastWindowBytes / 4;
   Broadcast message = stream_position(turn);
@@ -138,9 +173,30 @@ void Broadcaster::publish(Request&& request, Turn& turn) {
   }
   offset_ = end;
   last_publication_us_ = turn.env.clock.monotonic_us();
-  if (request.shard == shard_) return finish_broadcast(request.client, {}, turn);
-  turn.outbox.push_back(
-      {{ActorKind::kCoordinator, request.shard, {}}, BroadcastReply{.client = request.client}});
+  finish_publication(request, /*has_ended=*/false, turn);
+}
+
+void Broadcaster::finish_publication(const Request& request, bool has_ended, Turn& turn) {
+  turn.outbox.push_back({{ActorKind::kCoordinator, request.shard, {}},
+                         BroadcastReply{.has_ended = has_ended, .client = request.client}});
+}
+
+void Broadcaster::advance_end(bool sends_probes, Turn& turn) {
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const bool has_left =
+      turn.configuration.member(turn.node) && !turn.configuration.is_member(turn.node);
+  if (!is_exiting_ && !has_left) return end_.reset();
+  if (!end_) end_ = End{now_us + kBroadcastTimeoutUs};
+  bool is_waiting = false;
+  for (const NodeNumber node : other_members(turn)) {
+    if (end_->informed.contains(node) ||
+        now_us >= std::max(end_->deadline_us, receiver(node).responsive_until_us))
+      continue;
+    if (sends_probes) probe(node, turn);
+    is_waiting |= is_reachable(node, turn);
+  }
+  if (exit_client_ && !is_waiting)
+    finish_broadcast(*std::exchange(exit_client_, std::nullopt), {}, turn);
 }
 
 // ---- queries
@@ -177,6 +233,13 @@ void Broadcaster::advance_query(uint64_t id, Turn& turn) {
 }
 
 void Broadcaster::receive(BroadcastReply&& reply, Turn& turn) {
+  if (reply.client && reply.has_ended) {
+    ClientReply error = ClientReply::from_error(
+        {ErrorCode::kNotReady, Outcome::kRejected,
+         "the node is shutting down or has left its cluster", "retry on another node"});
+    error.operation = Operation::kRedisBroadcast;
+    return turn.env.network.reply(*reply.client, std::move(error));
+  }
   if (reply.client) return finish_broadcast(*reply.client, {}, turn);
   if (const auto query = queries_.find(reply.query); query != queries_.end()) {
     query->second.responses.try_emplace(reply.from, std::move(reply.result));
@@ -194,11 +257,43 @@ void Broadcaster::receive(BroadcastReply&& reply, Turn& turn) {
   progress.released = std::max(progress.released, reply.offset);
   progress.responsive_until_us = turn.env.clock.monotonic_us() + kBroadcastTimeoutUs;
   progress.is_stalled = false;
+  progress.is_confirmed = true;
   progress.is_busy = reply.is_busy;
+  if (end_ && reply.has_ended) {
+    end_->informed.insert(reply.from);
+    advance_end(/*sends_probes=*/false, turn);
+  }
   send_waiting(turn);
 }
 
 // ---- receiving
+
+void Broadcaster::check_processes(Turn& turn) {
+  if (!turn.endpoints) return;
+  for (const auto& [node, endpoint] : *turn.endpoints) {
+    Process& process = processes_[node];
+    if (process.start_id == endpoint.start_id) continue;
+    if (process.start_id != 0 && process.was_available && !process.has_ended)
+      report_failed_process(node, turn);
+    process = {endpoint.start_id};
+    if (const auto found = receivers_.find(node); found != receivers_.end())
+      found->second = {.released = offset_};
+  }
+}
+
+// A failed process may never be replaced.
+void Broadcaster::check_absences(Turn& turn) {
+  for (auto& [node, process] : processes_) {
+    if (turn.configuration.is_member(node) && turn.peers.is_available(node)) {
+      process.was_available |= turn.service == ServiceLevel::kNormal;
+      process.absent_ticks = 0;
+    } else if (process.was_available && !process.has_ended &&
+               process.absent_ticks < kMaxAbsentTicks &&
+               ++process.absent_ticks == kMaxAbsentTicks) {
+      report_failed_process(node, turn);
+    }
+  }
+}
 
 Broadcaster::InboundStream& Broadcaster::inbound_stream(const Broadcast& message) {
   std::vector<InboundStream>& streams = inbound_[message.from];
@@ -210,9 +305,15 @@ Broadcaster::InboundStream& Broadcaster::inbound_stream(const Broadcast& message
 }
 
 void Broadcaster::receive(Broadcast&& message, Turn& turn) {
+  if (message.client && message.is_last) {
+    is_exiting_ = true;
+    exit_client_ = message.client;
+    return advance_end(/*sends_probes=*/true, turn);
+  }
   if (message.client)
     return enqueue(*message.client, message.shard, std::move(message.command), turn);
   if (message.query != 0) return turn.env.network.deliver_broadcast(message);
+  processes_[message.from].was_available = true;
   InboundStream& stream = inbound_stream(message);
   if (message.offset >= stream.next_offset) {
     message.follows_loss = message.offset > stream.next_offset;
@@ -220,14 +321,17 @@ void Broadcaster::receive(Broadcast&& message, Turn& turn) {
     if (message.follows_loss || !message.command.empty())
       turn.env.network.deliver_broadcast(message);
   }
+  if (message.is_last) stream.has_ended = processes_[message.from].has_ended = true;
   if (message.wants_ack) acknowledge(message.from, stream, turn);
 }
 
 void Broadcaster::acknowledge(NodeNumber node, const InboundStream& stream, Turn& turn) const {
-  turn.outbox.push_back(
-      {{ActorKind::kCoordinator, 0, {}},
-       BroadcastReply{.stream = stream.id, .offset = stream.next_offset, .is_busy = is_busy_},
-       node});
+  turn.outbox.push_back({{ActorKind::kCoordinator, 0, {}},
+                         BroadcastReply{.stream = stream.id,
+                                        .offset = stream.next_offset,
+                                        .is_busy = is_busy_,
+                                        .has_ended = stream.has_ended},
+                         node});
 }
 
 }  // namespace vordb::coordinator

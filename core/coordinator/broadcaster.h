@@ -4,6 +4,8 @@
 // A *publication* is delivered at most once, in order, and gets no response. The publications of
 // one process form a *stream*, in which each has a byte offset. A receiver detects a loss by a
 // skipped offset. Shard 0 sends the stream, so that the publishers on all shards share one window.
+// A process ends its stream before it exits. If it fails instead, its last publications may be lost
+// without a trace, so every receiver reports a loss.
 // A *query* is repeated until all available members have responded.
 #pragma once
 
@@ -11,6 +13,7 @@
 #include <deque>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +33,8 @@ class Broadcaster {
   void receive(Broadcast&& message, Turn& turn);
   void receive(BroadcastReply&& reply, Turn& turn);
   void tick(Turn& turn);
+  // Call on shard 0 when Turn::endpoints changes.
+  void check_processes(Turn& turn);
 
   size_t unfinished_requests() const {
     return waiting_.size() + waiting_queries_.size() + queries_.size();
@@ -41,14 +46,30 @@ class Broadcaster {
     uint64_t acknowledged = 0;         // the offset that it has confirmed
     uint64_t released = 0;             // the bytes before this offset no longer count as in flight
     uint64_t responsive_until_us = 0;  // its latest acknowledgement, plus the timeout
+    bool is_confirmed = false;         // its current process has acknowledged the stream
     bool is_stalled = false;  // publishers do not wait for it until its next acknowledgement
     bool is_busy = false;
-    VORDB_FIELDS(Receiver, acknowledged, released, responsive_until_us, is_stalled, is_busy)
+    VORDB_FIELDS(Receiver, acknowledged, released, responsive_until_us, is_confirmed, is_stalled,
+                 is_busy)
   };
   struct InboundStream {
     uint64_t id = 0;
     uint64_t next_offset = 0;
-    VORDB_FIELDS(InboundStream, id, next_offset)
+    bool has_ended = false;
+    VORDB_FIELDS(InboundStream, id, next_offset, has_ended)
+  };
+  // The current process of another member.
+  struct Process {
+    uint64_t start_id = 0;
+    bool was_available = false;  // since this node has started
+    bool has_ended = false;      // its stream
+    uint32_t absent_ticks = 0;   // ticks are not counted while this node is paused
+    VORDB_FIELDS(Process, start_id, was_available, has_ended, absent_ticks)
+  };
+  struct End {
+    uint64_t deadline_us = 0;
+    std::set<NodeNumber> informed = {};
+    VORDB_FIELDS(End, deadline_us, informed)
   };
   struct Request {
     ClientId client = 0;
@@ -65,15 +86,20 @@ class Broadcaster {
   };
 
   Receiver& receiver(NodeNumber node);
+  bool is_reachable(NodeNumber node, const Turn& turn);
   bool has_room(NodeNumber node, const Turn& turn);
   bool must_wait(NodeNumber node, const Turn& turn);
   Broadcast stream_position(const Turn& turn) const;
+  void probe(NodeNumber node, Turn& turn) const;
   void enqueue(ClientId client, uint16_t shard, std::string command, Turn& turn);
   void send_waiting(Turn& turn);
   void publish(Request&& request, Turn& turn);
+  static void finish_publication(const Request& request, bool has_ended, Turn& turn);
+  void advance_end(bool sends_probes, Turn& turn);
   void start_queries(Turn& turn);
   void advance_query(uint64_t id, Turn& turn);
   InboundStream& inbound_stream(const Broadcast& message);
+  void check_absences(Turn& turn);
   void acknowledge(NodeNumber node, const InboundStream& stream, Turn& turn) const;
 
   uint16_t shard_ = 0;
@@ -82,14 +108,19 @@ class Broadcaster {
   uint64_t last_publication_us_ = 0;
   std::map<NodeNumber, Receiver> receivers_;
   std::deque<Request> waiting_;  // publications that wait for room; at most one per connection
+  bool is_exiting_ = false;
+  std::optional<ClientId> exit_client_;  // waits until the members know the end
+  std::optional<End> end_;               // set while the node is exiting or has left its cluster
   uint64_t next_query_ = 0;
   std::map<uint64_t, Query> queries_;
   std::deque<Request> waiting_queries_;
   // The latest streams of each sender, the newest last.
   std::map<NodeNumber, std::vector<InboundStream>> inbound_;
+  std::map<NodeNumber, Process> processes_;
   bool is_busy_ = false;  // as the driver has reported
   VORDB_FIELDS(Broadcaster, shard_, stream_, offset_, last_publication_us_, receivers_, waiting_,
-               next_query_, queries_, waiting_queries_, inbound_, is_busy_)
+               is_exiting_, exit_client_, end_, next_query_, queries_, waiting_queries_, inbound_,
+               processes_, is_busy_)
 };
 
 }  // namespace vordb::coordinator

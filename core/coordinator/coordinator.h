@@ -85,6 +85,8 @@ class Coordinator {
   // Applies a new configuration to pending operations. An operation starts a new attempt if its
   // partition version has changed, and stops counting members that were removed.
   void configuration_changed(Turn& turn);
+  // Call on shard 0 when a member has a new process.
+  void endpoints_changed(Turn& turn) { shared_.broadcaster.check_processes(turn); }
   // Sends retries, fails over to other replicas, and fails operations that have timed out.
   void tick(Turn& turn);
   // A completed read keeps its ByteBudget reservation until the shard calls

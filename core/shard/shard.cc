@@ -77,18 +77,9 @@ struct Shard::Call final : LocalVnodes {
 
   // ---- actors
   coordinator::Turn coordinator_turn() {
-    return {checked_env(),
-            *s.configuration,
-            *s.options,
-            s.cache,
-            s.outbox,
-            s.start_state.node,
-            s.peer_health,
-            s.service,
-            s.clock.is_ahead,
-            *this,
-            s.backlog.is_stalled(),
-            s.site};
+    return {checked_env(),          *s.configuration, *s.options,  s.cache,          s.outbox,
+            s.start_state.node,     s.peer_health,    s.service,   s.clock.is_ahead, *this,
+            s.backlog.is_stalled(), s.site,           &s.endpoints};
   }
   cluster::Turn membership_turn() { return {env, s.outbox}; }
   vnode::Turn vnode_turn() {
@@ -276,6 +267,8 @@ struct Shard::Call final : LocalVnodes {
   void handle(ActorId, MemberEndpoints&& m) {
     s.endpoints = std::move(m.members);
     update_peers();
+    coordinator::Turn turn = coordinator_turn();
+    if (s.index == 0) s.coordinator.edit().endpoints_changed(turn);
   }
   void handle(ActorId, ClockStatus&& m) { s.clock = m; }
   void handle(ActorId, ServiceLevelChanged&& m) {
@@ -567,7 +560,10 @@ std::optional<ReceiverState> Shard::Impl::rejection_reason(const Addressing& add
   if (configuration->epoch == 0) return ReceiverState::kNoCluster;
   if (message.cluster() != configuration->cluster_hash()) return ReceiverState::kWrongCluster;
   if (addressing.to != start_state.node) return ReceiverState::kWrongMember;
-  if (!configuration->is_member(from)) return ReceiverState::kNonMember;
+  // A node learns of its removal later than the others, and has acknowledged these messages (P1).
+  const bool is_publication = message.has_broadcast() && message.broadcast().query() == 0;
+  if (is_publication ? !configuration->member(from) : !configuration->is_member(from))
+    return ReceiverState::kNonMember;
   if (from == start_state.node) return ReceiverState::kFromSelf;
   const auto member = endpoints.find(from);
   if (addressing.start_id != 0 && member != endpoints.end() &&

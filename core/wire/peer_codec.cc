@@ -237,6 +237,7 @@ void encode_body(const Broadcast& from, pb::PeerMessage* out) {
   to->set_offset(from.offset);
   to->set_previous_age_us(from.previous_age_us);
   to->set_wants_ack(from.wants_ack);
+  to->set_is_last(from.is_last);
   to->set_command(from.command);
 }
 
@@ -247,6 +248,7 @@ void encode_body(const BroadcastReply& from, pb::PeerMessage* out) {
   to->set_offset(from.offset);
   to->set_result(from.result);
   to->set_is_busy(from.is_busy);
+  to->set_has_ended(from.has_ended);
 }
 
 PlacementId placement_of(const pb::PeerMessage& message) {
@@ -413,14 +415,15 @@ absl::Status decode_body(const pb::PeerMessage& message, Broadcast* to) {
          .offset = from.offset(),
          .previous_age_us = from.previous_age_us(),
          .wants_ack = from.wants_ack(),
+         .is_last = from.is_last(),
          .command = from.command()};
   return absl::OkStatus();
 }
 
 absl::Status decode_body(const pb::PeerMessage& message, BroadcastReply* to) {
   const pb::BroadcastReply& from = message.broadcast_reply();
-  *to = {message.from_node(), from.query(),  from.stream(),
-         from.offset(),       from.result(), from.is_busy()};
+  *to = {message.from_node(), from.query(),   from.stream(),   from.offset(),
+         from.result(),       from.is_busy(), from.has_ended()};
   return absl::OkStatus();
 }
 

@@ -324,10 +324,18 @@ bool Runtime::drain(uint64_t timeout_ms, const std::function<void()>& on_extende
   impl_->store->watchdog().begin_shutdown();
   // A load balancer whose probes are refused may cut the connections that still await responses.
   const NodeActivity& activity = *impl_->activity;
-  if (activity.is_probed(Protocol::kHttp, activity.draining_since_us()) &&
-      !impl_->drain(/*keeps_serving_probes=*/true, timeout_ms, on_extended, is_interrupted))
-    return false;
-  return impl_->drain(/*keeps_serving_probes=*/false, timeout_ms, on_extended, is_interrupted);
+  const bool is_drained =
+      (!activity.is_probed(Protocol::kHttp, activity.draining_since_us()) ||
+       impl_->drain(/*keeps_serving_probes=*/true, timeout_ms, on_extended, is_interrupted)) &&
+      impl_->drain(/*keeps_serving_probes=*/false, timeout_ms, on_extended, is_interrupted);
+  const auto promise = std::make_shared<std::promise<void>>();
+  const std::future<void> ended = promise->get_future();
+  impl_->shards.front()->end_publications([promise] { promise->set_value(); });
+  // The broadcaster gives up on silent members itself. This limit is for a blocked shard.
+  for (int poll = 0; poll < 500 && !is_interrupted(); ++poll) {
+    if (ended.wait_for(std::chrono::milliseconds(20)) == std::future_status::ready) break;
+  }
+  return is_drained;
 }
 
 bool Runtime::Impl::drain(bool keeps_serving_probes, uint64_t timeout_ms,

@@ -15,6 +15,8 @@ using recorder::RecordKind;
 constexpr std::chrono::seconds kShardStartTimeout{60};
 // The limit on peer messages queued for this shard's thread.
 constexpr uint64_t kMaxPeerMessagesWaiting = 100000;
+// The ID of no protocol, for the reply to end_publications().
+constexpr ClientId kExitClient = UINT64_MAX;
 
 }  // namespace
 
@@ -196,6 +198,11 @@ void ShardLoop::drain(DrainObserver observer, bool keeps_serving_probes) {
   });
 }
 
+void ShardLoop::end_publications(std::function<void()> done) {
+  post([this, done = std::move(done)] { on_publications_ended_ = done; });
+  deliver({{{ActorKind::kCoordinator, 0, {}}, Broadcast{.is_last = true, .client = kExitClient}}});
+}
+
 void ShardLoop::Drain::record(const ClientReply& reply, uint64_t now_us) {
   const bool has_failed = reply.kind == ClientReply::Kind::kError;
   if (!has_failed || failing_since_us == 0) failing_since_us = has_failed ? now_us : 0;
@@ -211,6 +218,7 @@ void ShardLoop::submit(ClientRequest&& request) {
 }
 
 void ShardLoop::on_reply(ClientId client, ClientReply&& reply) {
+  if (client == kExitClient) return on_publications_ended_();
   if (drain_) drain_->record(reply, clock_.monotonic_us());
   // The reply is dropped if the client has disconnected.
   server(parse_client_id(client).protocol).deliver(client, std::move(reply));

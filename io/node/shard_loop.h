@@ -94,6 +94,9 @@ class ShardLoop final : public Backend {
   // Stops accepting requests, and completes those in flight; see ProtocolServer::stop().
   // Thread-safe.
   void drain(DrainObserver observer, bool keeps_serving_probes);
+  // Ends the node's stream of pub/sub messages, and calls `done` once the other members have all of
+  // it or do not respond. Call it only on shard 0. Thread-safe.
+  void end_publications(std::function<void()> done);
 
   boost::asio::io_context& loop() { return loop_; }
 
@@ -167,6 +170,7 @@ class ShardLoop final : public Backend {
   std::shared_ptr<SharedPeerState> peer_shared_;
   redis::Inbox inbox_;  // used only on shard 0
   bool is_inbox_scheduled_ = false;
+  std::function<void()> on_publications_ended_;
   struct Drain {
     DrainObserver observer;
     uint64_t failing_since_us = 0;  // the first failure after the latest success; 0: none

@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import random
+import signal
 import socket
 import time
 import unittest
@@ -209,6 +210,22 @@ class ClusterTest(RedisTest):
             self.assertEqual([plain(client.read()) for _ in messages], [[*head, b"news", each] for each in messages])
         self.assertEqual([c.call("GET", "k"), b.call("UNSUBSCRIBE"), b.call("GET", "k")],
                          [None, [b"unsubscribe", b"news", 0], None])
+
+    def test_a_subscriber_gets_all_messages_of_a_stopped_node_or_is_disconnected(self):
+        for stop in signal.SIGTERM, signal.SIGKILL:
+            self.nodes = self.start_cluster(3, prefix=stop.name)
+            publisher, subscriber = (self.connect(node.redis_port) for node in self.nodes[1:])
+            subscriber.call("SUBSCRIBE", "c")
+            publisher.call("PUBLISH", "c", "first")
+            subscriber.read()
+            self.nodes[2].process.send_signal(signal.SIGSTOP)
+            publisher.pipeline([["PUBLISH", "c", b"x" * 50_000]] * 140)
+            self.nodes[1].process.send_signal(stop)
+            self.nodes[2].process.send_signal(signal.SIGCONT)
+            # A subscriber that misses a message and stays connected times out.
+            with contextlib.suppress(ConnectionResetError):
+                for _ in range(140):
+                    subscriber.read()
 
     def test_long_lists_of_subscriptions(self):
         a, b = self.start(2)

@@ -1,6 +1,7 @@
 // The failures that the rules in docs/internals/homes.md prevent, on three nodes with W=1 and R=1.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <string>
 
 #include "core/cluster/config/configuration.h"
@@ -63,6 +64,9 @@ struct Cluster {
   auto stop(size_t node) {
     harness.change_cluster(node, {ClusterChange::Kind::kStop, node, ""});
     return [this, node] { return harness.change_replies.contains(node); };
+  }
+  ptrdiff_t losses(size_t node) const {
+    return std::ranges::count(harness.broadcasts(node), true, &Broadcast::follows_loss);
   }
   void withhold_configurations(size_t node) {
     harness.link_filter = [node](size_t, size_t to, const pb::PeerMessage& m) {
@@ -318,6 +322,7 @@ TEST_CASE_FIXTURE(Cluster, "P1: a publisher waits for a slow member, but only fo
   ClientRequest publish;
   publish.operation = Operation::kRedisBroadcast;
   publish.value.assign(5 << 20, 'x');
+  REQUIRE(harness.execute(a, publication()));
   harness.link_filter = [&](size_t, size_t to, const pb::PeerMessage& m) {
     return to == b && m.has_broadcast();
   };
@@ -334,11 +339,11 @@ TEST_CASE_FIXTURE(Cluster, "P1: a publisher waits for a slow member, but only fo
   harness.run_for(200);
   CHECK(harness.reply(waiting));
   CHECK(harness.execute(a, publish));
-  CHECK(harness.broadcasts(c).size() == 4);
+  CHECK(harness.broadcasts(c).size() == 5);
   harness.link_filter = nullptr;
   harness.run_for(200);
-  REQUIRE(harness.broadcasts(b).size() == 1);
-  CHECK(harness.broadcasts(b)[0].follows_loss);
+  REQUIRE(harness.broadcasts(b).size() == 2);
+  CHECK(harness.broadcasts(b)[1].follows_loss);
 }
 
 TEST_CASE_FIXTURE(Cluster, "P1: a publisher waits for a busy member as long as it responds") {
@@ -353,6 +358,48 @@ TEST_CASE_FIXTURE(Cluster, "P1: a publisher waits for a busy member as long as i
   report_load(false);
   CHECK(harness.reply(waiting));
   CHECK(harness.broadcasts(b).size() == 2);
+}
+
+TEST_CASE_FIXTURE(Cluster, "P1: the failure of a process counts as a loss") {
+  harness.stop(a);
+  SUBCASE("it stays down") { harness.run_for(15'000); }
+  SUBCASE("it restarts at once") {
+    REQUIRE(harness.restart(a).ok());
+    harness.run_for(1'000);
+  }
+  CHECK(losses(b) == 1);
+}
+
+TEST_CASE_FIXTURE(Cluster, "P1: a planned restart loses and reports nothing") {
+  const auto is_broadcast = [](const pb::PeerMessage& m) { return m.has_broadcast(); };
+  harness.drop_filter = is_broadcast;
+  const ClientId exit = harness.submit_exit(a);
+  harness.run_for(700);
+  harness.drop_filter = nullptr;
+  CHECK_FALSE(harness.reply(exit));
+  await(exit);
+  CHECK(harness.execute(a, publication())->kind == ClientReply::Kind::kError);
+  harness.stop(a);
+  harness.run_for(15'000);
+  REQUIRE(harness.restart(a).ok());
+  harness.run_for(2'000);
+  // The first messages of a new process can be discarded.
+  harness.drop_filter = is_broadcast;
+  const ClientId first = harness.submit(a, publication());
+  harness.run_for(300);
+  harness.drop_filter = nullptr;
+  await(first);
+  CHECK(harness.broadcasts(b).size() == 1);
+  CHECK(losses(b) == 0);
+}
+
+TEST_CASE_FIXTURE(Cluster, "P1: a node that leaves loses and reports nothing") {
+  harness.change_cluster(a, {ClusterChange::Kind::kLeave, 1, ""});
+  size_t published = 0;
+  for (; await(harness.submit(a, publication())).empty(); ++published) harness.run_for(kTickMs);
+  harness.run_for(5'000);
+  CHECK(harness.broadcasts(b).size() == published);
+  CHECK(losses(b) == 0);
 }
 
 TEST_CASE_FIXTURE(Cluster, "L3: a query is repeated until all members have responded") {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -36,6 +37,7 @@ struct Turn {
   LocalVnodes& vnodes;        // serves cached reads without a message
   bool disk_stalled = false;  // the disk is stalled, so this node's vnodes reject requests
   LocalSite site = {};        // requests involve only the owners in this site (S2)
+  const std::map<NodeNumber, MemberEndpoint>* endpoints = nullptr;  // of the other members
 };
 
 // Messages between the actors of one node carry node number 0, which stands for this node.

@@ -89,6 +89,13 @@ ClientId TestCluster::submit(size_t node, ClientRequest request, uint16_t shard)
   return last_client_;
 }
 
+ClientId TestCluster::submit_exit(size_t node) {
+  pending_clients_.insert(++last_client_);
+  edit(node).local_messages.push_back(
+      {{ActorKind::kCoordinator, 0, {}}, Broadcast{.is_last = true, .client = last_client_}});
+  return last_client_;
+}
+
 const ClientReply* TestCluster::reply(ClientId client) const {
   const auto found = replies_.find(client);
   return found == replies_.end() ? nullptr : &found->second;

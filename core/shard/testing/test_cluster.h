@@ -49,6 +49,8 @@ class TestCluster {
 
   // Submits the request without running anything else. A node that is down never replies.
   ClientId submit(size_t node, ClientRequest request, uint16_t shard = 0);
+  // Like submit(), for the end of the node's publications, which precedes a planned exit.
+  ClientId submit_exit(size_t node);
   // Returns null while the request is pending.
   const ClientReply* reply(ClientId client) const;
   void forget_reply(ClientId client) { replies_.erase(client); }
