@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/redis/job.h"
+#include "core/redis/unsupported.h"
 
 namespace vordb::redis::procedure {
 
@@ -88,6 +89,13 @@ Task subscribe(Job& job, Arguments args) {
   const size_t limit = kind == SubscriptionKind::kPattern ? kMaxPatternBytes : kMaxKeyBytes;
   for (const std::string_view name : args.subspan(1)) {
     if (name.size() > limit) co_return job.out().error(oversize_error("name", name.size(), limit));
+    // The client would wait forever.
+    if (name.starts_with("__keyspace@") || name.starts_with("__keyevent@") ||
+        (kind == SubscriptionKind::kPattern && name.starts_with("__key"))) {
+      co_return job.out().error(
+          concat({"ERR ", kNoNotificationsReason, ", so '", name.substr(0, 128),
+                  "' would get no messages; use PUBLISH in the application"}));
+    }
   }
   size_t next = 1;
   const auto change = [&](Broker& broker) {

@@ -5,6 +5,7 @@
 #include "core/api/redis_database.h"
 #include "core/cluster/access/authorization.h"
 #include "core/redis/job.h"
+#include "core/redis/unsupported.h"
 #include "core/types/redis/commands/glob.h"
 
 namespace vordb::redis::procedure {
@@ -25,11 +26,11 @@ std::map<std::string, std::string> default_parameters() {
 }
 
 std::string parameter_error(const std::string& name, std::string_view value) {
-  const char* reason = nullptr;
+  std::string_view reason;
   if (name == "requirepass") {
     reason = "manage users with `vordb-cli user` instead";
   } else if (name == "notify-keyspace-events" && !value.empty()) {
-    reason = "VorDB has no keyspace notifications";
+    reason = kNoNotificationsReason;
   } else if (name == "slowlog-log-slower-than" && !parse_integer(value)) {
     reason = "the value must be an integer, in microseconds";
   } else if (name.size() > kMaxParameterBytes || value.size() > kMaxParameterBytes) {
@@ -71,6 +72,21 @@ std::vector<std::pair<const char*, std::string>> info_sections(const SessionHost
       return concat({name, ":", value, "\r\n"});
     }
   };
+  std::string command_lines, error_lines;
+  for (const ServerInfo::CommandStats& stats : server.command_stats) {
+    const uint64_t hundredths = stats.duration_us * 100 / std::max<uint64_t>(stats.calls, 1);
+    command_lines += concat({"cmdstat_", stats.name, ":calls=", std::to_string(stats.calls),
+                             ",usec=", std::to_string(stats.duration_us),
+                             ",usec_per_call=", std::to_string(hundredths / 100), ".",
+                             std::to_string(100 + hundredths % 100).substr(1),
+                             ",rejected_calls=", std::to_string(stats.rejected),
+                             ",failed_calls=", std::to_string(stats.failed), "\r\n"});
+  }
+  uint64_t errors = 0;
+  for (const auto& [code, count] : server.errors) {
+    error_lines += concat({"errorstat_", code, ":count=", std::to_string(count), "\r\n"});
+    errors += count;
+  }
   std::string version = server.version;
   std::replace(version.begin(), version.end(), ',', ' ');  // clients split values at commas
   return {
@@ -90,10 +106,13 @@ std::vector<std::pair<const char*, std::string>> info_sections(const SessionHost
                     line("instantaneous_ops_per_sec", server.commands_per_second) +
                     line("total_net_input_bytes", server.received_bytes) +
                     line("total_net_output_bytes", server.sent_bytes) + line("evicted_keys", 0) +
-                    line("keyspace_hits", server.hits) + line("keyspace_misses", server.misses)},
+                    line("keyspace_hits", server.hits) + line("keyspace_misses", server.misses) +
+                    line("total_error_replies", errors)},
       {"Replication", line("role", "master") + line("connected_slaves", 0)},
       {"CPU", line("used_cpu_sys", as_seconds(server.system_cpu_us)) +
                   line("used_cpu_user", as_seconds(server.user_cpu_us))},
+      {"Commandstats", command_lines},
+      {"Errorstats", error_lines},
       {"Cluster", line("cluster_enabled", 0)},
       {"Keyspace", keyspace_lines(server, host)}};
 }
@@ -180,11 +199,13 @@ Task info(Job& job, Arguments args) {
   std::string text;
   for (const auto& [title, lines] : info_sections(job.session.host)) {
     const std::string name = to_lower(title);
+    const bool is_default = name != "commandstats";
     const bool is_wanted = std::any_of(args.begin() + 1, args.end(), [&](std::string_view word) {
       return matches_keyword(word, name) || matches_keyword(word, "all") ||
-             matches_keyword(word, "default") || matches_keyword(word, "everything");
+             (is_default && matches_keyword(word, "default")) ||
+             matches_keyword(word, "everything");
     });
-    if (is_wanted || args.size() == 1)
+    if (is_wanted || (is_default && args.size() == 1))
       text += concat({text.empty() ? "# " : "\r\n# ", title, "\r\n", lines});
   }
   co_return job.out().verbatim(text);

@@ -52,6 +52,13 @@ struct ServerInfo {
     uint64_t expiring_keys = 0;
   };
   std::map<BucketId, KeyCounts> key_counts = {};  // estimates for the whole cluster
+  struct CommandStats {
+    std::string_view name;
+    uint64_t calls = 0, duration_us = 0, failed = 0;
+    uint64_t rejected = 0;  // not among the calls
+  };
+  std::vector<CommandStats> command_stats = {};  // of the commands that have been used
+  std::map<std::string, uint64_t> errors = {};   // by error code
 };
 
 // A request of any protocol in the node's slow log.

@@ -15,6 +15,9 @@ namespace vordb::io {
 namespace {
 
 constexpr size_t kReportedHotKeys = 32;
+// Clients choose the names, so further ones are counted together.
+constexpr size_t kMaxUnsupportedFeatures = 128;
+constexpr uint64_t kUnsupportedLogIntervalUs = 60'000'000;
 constexpr size_t kReportedSlowClients = 32;
 // The kernel's buffers are full long before this much remains in the node.
 constexpr uint64_t kSlowReaderBytes = 64 << 10;
@@ -146,7 +149,36 @@ void NodeActivity::record_key_request(const ClientRequest& request, uint64_t wei
                 std::move(name), row.is_mutation, weight, now_us);
 }
 
+bool NodeActivity::record_unsupported(const std::string& feature, const std::string& client,
+                                      uint64_t now_us) {
+  const std::lock_guard lock(mutex_);
+  const bool has_room =
+      unsupported_.size() < kMaxUnsupportedFeatures || unsupported_.contains(feature);
+  Unsupported& uses = unsupported_[has_room ? feature : "other"];
+  ++uses.count;
+  uses.client = client.substr(0, kMaxReportedKeyBytes);
+  uses.used_us = now_us;
+  if (now_us < uses.next_log_us) return false;
+  uses.next_log_us = now_us + kUnsupportedLogIntervalUs;
+  return true;
+}
+
+std::vector<pb::UnsupportedReport> NodeActivity::unsupported_features() const {
+  const std::lock_guard lock(mutex_);
+  std::vector<pb::UnsupportedReport> reports;
+  for (const auto& [feature, uses] : unsupported_) {
+    pb::UnsupportedReport& report = reports.emplace_back();
+    report.set_feature(feature);
+    report.set_count(uses.count);
+    report.set_client(uses.client);
+    report.set_age_ms((steady_us() - uses.used_us) / 1000);
+  }
+  return reports;
+}
+
 void NodeActivity::add_to(pb::NodeReport& report) {
+  for (pb::UnsupportedReport& each : unsupported_features())
+    *report.add_unsupported() = std::move(each);
   const uint64_t now_us = steady_us();
   report.set_is_draining(draining_since_us() != 0);
   report.set_slow_threshold_us(slow_threshold_us());

@@ -86,7 +86,12 @@ class NodeActivity {
   // Counts a request on a key as `weight` requests, or that many for each of its Redis commands.
   void record_key_request(const ClientRequest& request, uint64_t weight, uint64_t now_us);
 
-  // Adds the slow log, the hot keys and the slow clients.
+  // ---- unsupported Redis features
+  // Counts a use. Returns true if it should be logged, which is once a minute per feature.
+  bool record_unsupported(const std::string& feature, const std::string& client, uint64_t now_us);
+  std::vector<pb::UnsupportedReport> unsupported_features() const;
+
+  // Adds the slow log, the hot keys, the slow clients and the unsupported features.
   void add_to(pb::NodeReport& report);
 
   // ---- draining
@@ -108,6 +113,13 @@ class NodeActivity {
   std::deque<pb::SlowRequestReport> slow_log_;
   uint64_t slow_request_count_ = 0;
   std::array<std::deque<uint64_t>, kProtocols> probes_us_;  // the latest ones, oldest first
+  struct Unsupported {
+    uint64_t count = 0;
+    std::string client;
+    uint64_t used_us = 0;
+    uint64_t next_log_us = 0;
+  };
+  std::map<std::string, Unsupported> unsupported_;  // by feature
 
   std::mutex hot_keys_mutex_;
   HotKeys hot_keys_;

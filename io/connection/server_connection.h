@@ -162,12 +162,14 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
     std::string_view key;
     std::string_view name = {};  // replaces the name of `operation`
   };
-  void record_request(const CompletedRequest& request) {
+  // Returns its duration.
+  uint64_t record_request(const CompletedRequest& request) {
     const uint64_t duration_us = steady_us() - request.start_us;
     shared_->metrics.record_request(request.operation, shared_->protocol, request.status,
                                     duration_us);
     record_.requests.add(1);
     if (duration_us >= activity().slow_threshold_us()) record_slow_request(request, duration_us);
+    return duration_us;
   }
   NodeActivity& activity() const { return *shared_->access.activity; }
   // Call this last in complete(): it schedules the write, and may destroy a closed connection.

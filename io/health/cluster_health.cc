@@ -19,6 +19,7 @@ constexpr uint64_t kMaxLagMs = 30'000;
 constexpr uint64_t kSlowDiskMs = 1000;
 constexpr uint32_t kMaxConnectionsPercent = 80;
 constexpr uint64_t kRecentFailureMs = 10'000;
+constexpr uint64_t kRecentUnsupportedMs = 600'000;
 constexpr int64_t kSecondsPerDay = 86'400;
 constexpr int64_t kCertificateWarningSeconds = 14 * kSecondsPerDay;
 constexpr size_t kMaxListedNames = 5;
@@ -230,6 +231,7 @@ class HealthEvaluator {
     check_disk(report);
     check_limits(report);
     check_security(report);
+    check_unsupported(report);
   }
 
   // Finds failed links between members that are both reachable from this node.
@@ -331,6 +333,21 @@ class HealthEvaluator {
            "Resolve any other problems first. If vordb_shed_requests_total increases, the node is "
            "overloaded: reduce the load, or add members.");
     }
+  }
+
+  void check_unsupported(const pb::NodeReport& report) {
+    std::vector<std::string> uses;
+    for (const pb::UnsupportedReport& use : report.unsupported()) {
+      if (use.age_ms() < kRecentUnsupportedMs)
+        uses.push_back(fmt::format("'{}' by {}", use.feature(), use.client()));
+    }
+    if (uses.empty()) return;
+    warn("limits", report.node_id(),
+         fmt::format(
+             "Redis clients of {} have used unsupported features in the last {} minutes: {}.",
+             report.node_id(), kRecentUnsupportedMs / 60'000, abbreviated_list(uses)),
+         "The application may ignore the errors and malfunction. Disable that feature, or point it "
+         "at a Redis server.");
   }
 
   void check_security(const pb::NodeReport& report) {

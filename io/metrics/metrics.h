@@ -110,6 +110,7 @@ struct NodeStats {
   uint64_t recorder_errors = 0;
   std::string version;  // of the binary
   uint64_t slow_requests = 0;
+  std::vector<pb::UnsupportedReport> unsupported_features;
   // This node's share of each bucket, by bucket name.
   std::vector<std::pair<std::string, pb::BucketUsageReport>> buckets;
   uint64_t disk_bytes = 0;

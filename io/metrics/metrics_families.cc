@@ -341,6 +341,12 @@ void append_usage_families(const NodeStats& node, std::vector<MetricFamily>* fam
   families->push_back(single_value_family("vordb_slow_requests_total",
                                           "Requests that took longer than slow_request_ms.",
                                           MetricType::Counter, double(node.slow_requests)));
+  MetricFamily unsupported =
+      family("vordb_redis_unsupported_total",
+             "Uses of Redis commands and features that VorDB lacks.", MetricType::Counter);
+  for (const pb::UnsupportedReport& uses : node.unsupported_features)
+    add(unsupported, {{"command", uses.feature()}}, double(uses.count()));
+  families->push_back(std::move(unsupported));
 }
 
 MetricFamily convergence_lags(const LagHistogram& lags) {

@@ -152,6 +152,7 @@ NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
   stats.peers = &peers_.shared().counters;
   stats.store = store_->stats();
   stats.slow_requests = activity_.slow_request_count();
+  stats.unsupported_features = activity_.unsupported_features();
   const pb::UsageReport usage = keyspace_->usage().value_or(pb::UsageReport());
   stats.disk_bytes = usage.disk_bytes();
   for (const pb::BucketUsageReport& share : usage.buckets()) {

@@ -115,7 +115,7 @@ struct Runtime::Impl {
   std::shared_ptr<NodeActivity> activity = std::make_shared<NodeActivity>();
   AdminService admin_service;
   std::shared_ptr<RedisNodeState> redis_node =
-      std::make_shared<RedisNodeState>(options.version, options.node.node_id);
+      std::make_shared<RedisNodeState>(options.version, options.node.node_id, logger);
   std::unique_ptr<RecorderDirectory> recordings;  // null if the recorder is off or failed to start
   std::unique_ptr<RocksStore> store;
   std::unique_ptr<KeyspaceMonitor> keyspace;

@@ -1,10 +1,13 @@
 #include "io/redis/redis_connection.h"
 
+#include <spdlog/spdlog.h>
+
 #include <algorithm>
 #include <boost/asio/post.hpp>
 #include <chrono>
 
 #include "core/redis/job.h"
+#include "core/redis/unsupported.h"
 #include "core/types/redis/commands/functions.h"
 #include "core/types/redis/commands/text.h"
 #include "core/types/redis/data/number_text.h"
@@ -37,6 +40,12 @@ std::optional<std::string_view> find_first_key(const redis::Command& command,
   if (!resolved) return std::nullopt;
   const std::vector<std::string_view> keys = redis::keys_of(*resolved, arguments);
   return keys.empty() ? std::nullopt : std::optional(keys[0]);
+}
+
+// Whether Redis would not have started the command.
+bool is_rejection(std::string_view error) {
+  return error.starts_with("-NOAUTH") || error.starts_with("-NOPERM") ||
+         error.starts_with("-ERR wrong number") || error.starts_with("-ERR unknown subcommand");
 }
 
 RequestStatus status_of_reply(std::string_view reply) {
@@ -223,7 +232,7 @@ uint32_t RedisConnection::number_of(uint32_t command_id) const {
 uint32_t RedisConnection::push_command(const redis::Command* command, size_t bytes) {
   const uint32_t number = ring_.push();
   RedisCommand& pending = ring_.at(number);
-  pending.command = command;
+  pending.command = pending.counted = command;
   pending.bytes = uint32_t(bytes);
   pending.start_us = last_active_us_;
   pending.timing = {};
@@ -259,6 +268,11 @@ void RedisConnection::start_command() {
   if (command) {
     const std::optional<std::string_view> key = find_first_key(*command, arguments);
     record_key(*command, key.value_or("").substr(0, kMaxReportedKeyBytes), ring_.at(number));
+    if (!command->on_key && command->keys.first == 0) {
+      std::string error;
+      if (const redis::Command* const resolved = redis::resolve_command(arguments, &error))
+        ring_.at(number).counted = resolved;
+    }
     has_used_database_ |= key || command->has(redis::Command::kScript);
     has_checked_health_ |= command->procedure == redis::procedure::ping ||
                            command->procedure == redis::procedure::role;
@@ -286,7 +300,6 @@ void RedisConnection::send_messages() {
 void RedisConnection::respond(uint32_t command_id, std::string_view reply) {
   const uint32_t number = number_of(command_id);
   const redis::Command* const command = ring_.at(number).command;
-  const bool writes = command && command->has(redis::Command::kWrites);
   const bool reads = command && command->flags == redis::Command::kReads;
   // A command without flags, such as CLIENT LIST, has no effect if its reply is large.
   if (reply.size() > kLargeRedisBytes &&
@@ -294,20 +307,63 @@ void RedisConnection::respond(uint32_t command_id, std::string_view reply) {
       (reads || (command && command->flags == 0)))
     reply = "-OOM too many large replies are buffered; read them before sending more commands\r\n";
   ring_.respond(number, &out_, [&](const RedisCommand& pending, std::string* out) {
-    const Operation operation = writes  ? Operation::kRedisWrite
-                                : reads ? Operation::kRedisRead
-                                        : Operation::kPing;
-    const RequestStatus status = status_of_reply(reply);
-    if (reads && status == RequestStatus::kNotFound) record_.misses.add(1);
-    if (reads && status == RequestStatus::kOk && !pending.key.empty()) record_.hits.add(1);
-    const bool has_timing = pending.timing.local_us + pending.timing.remote_us != 0;
-    record_request({operation, status, pending.start_us, login_.user(),
-                    has_timing ? pending.timing : std::exchange(job_timing_, {}),
-                    session_.client.database, pending.key, command ? command->name : "unknown"});
+    record_reply(pending, reply);
     in_flight_bytes_ -= pending.bytes;
     if (!is_closed_) out->append(reply);
   });
   if (reply.size() > kLargeRedisBytes) update_held_bytes();
+}
+
+void RedisConnection::record_reply(const RedisCommand& pending, std::string_view reply) {
+  const redis::Command* const command = pending.command;
+  const bool has_failed = redis::is_error(reply);
+  if (has_failed) record_error(command, reply);
+  if (!command) return record_.requests.add(1);
+  if (command->procedure == redis::procedure::exec && reply.starts_with('*')) {
+    std::string_view rest = reply;
+    redis::take_number(rest);
+    // The first replies are enough to notice a problem, and a transaction can have a million.
+    for (int left = 1000; left > 0 && !rest.empty(); --left) {
+      if (const std::string_view each = redis::take_reply(rest); redis::is_error(each))
+        record_error(command, each);
+    }
+  }
+  const bool reads = command->flags == redis::Command::kReads;
+  const Operation operation = command->has(redis::Command::kWrites) ? Operation::kRedisWrite
+                              : reads                               ? Operation::kRedisRead
+                                                                    : Operation::kPing;
+  const RequestStatus status = status_of_reply(reply);
+  if (reads && status == RequestStatus::kNotFound) record_.misses.add(1);
+  if (reads && status == RequestStatus::kOk && !pending.key.empty()) record_.hits.add(1);
+  const bool has_timing = pending.timing.local_us + pending.timing.remote_us != 0;
+  const uint64_t duration_us =
+      record_request({operation, status, pending.start_us, login_.user(),
+                      has_timing ? pending.timing : std::exchange(job_timing_, {}),
+                      session_.client.database, pending.key, command->name});
+  CommandCounters& counters =
+      server_state_.command_counters[size_t(pending.counted - redis::all_commands().data())];
+  if (has_failed && is_rejection(reply)) return counters.rejected.add(1);
+  counters.calls.add(1);
+  counters.duration_us.add(duration_us);
+  if (has_failed) counters.failed.add(1);
+}
+
+void RedisConnection::record_error(const redis::Command* command, std::string_view error) {
+  server_state_.node->record_error(error);
+  // A port scanner is no reason for a warning.
+  if (login_.user() == kNoUser) return;
+  const std::string feature = redis::unsupported_feature(command ? command->name : "", error);
+  if (feature.empty()) return;
+  const redis::ClientInfo& client = session_.client;
+  const std::string sender =
+      redis::concat({client.address, client.name.empty() ? "" : " ", client.name,
+                     client.library_name.empty() ? "" : " ", client.library_name});
+  if (activity().record_unsupported(feature, sender, steady_us())) {
+    server_state_.node->logger().warn(
+        "the Redis client {} used '{}', which VorDB does not support; the application may ignore "
+        "the error and malfunction",
+        sender, feature);
+  }
 }
 
 bool RedisConnection::complete(uint32_t number, ClientReply&& reply) {

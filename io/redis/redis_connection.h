@@ -25,12 +25,14 @@ struct SharedRedisState : SharedServerState {
         node(std::move(node_state)) {}
 
   const std::shared_ptr<RedisNodeState> node;
+  const std::span<CommandCounters> command_counters = node->add_command_counters();
   const std::shared_ptr<TurnBudget> turn = std::make_shared<TurnBudget>(loop);
   std::mt19937_64 random{std::random_device()()};
 };
 
 struct RedisCommand : PendingRequest {
   const redis::Command* command = nullptr;  // null for an unknown command
+  const redis::Command* counted = nullptr;  // the subcommand, or else `command`
   uint32_t bytes = 0;                       // request size
   uint64_t start_us = 0;
   std::string key;  // the first key, truncated
@@ -126,6 +128,8 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   void start_command();
   void record_key(const redis::Command& command, std::string_view key, RedisCommand& pending);
   uint32_t push_command(const redis::Command* command, size_t bytes);
+  void record_reply(const RedisCommand& pending, std::string_view reply);
+  void record_error(const redis::Command* command, std::string_view error);
   void fail_and_close(std::string_view error);
   bool is_backlogged() const;
   void update_held_bytes();

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "io/activity/node_activity.h"
+#include "core/types/redis/commands/command_table.h"
 #include "io/keyspace/keyspace_monitor.h"
 #include "io/metrics/metrics_process.h"
 #include "io/net/steady_time.h"
@@ -16,11 +16,32 @@ namespace vordb::io {
 namespace {
 
 constexpr size_t kMaxParameters = 256;
+constexpr size_t kMaxErrorCodes = 128;  // scripts can invent them
+
+std::vector<redis::ServerInfo::CommandStats> sum_commands(
+    const std::list<std::vector<CommandCounters>>& shards) {
+  std::vector<redis::ServerInfo::CommandStats> used;
+  for (size_t i = 0; i < redis::all_commands().size(); ++i) {
+    redis::ServerInfo::CommandStats stats{redis::all_commands()[i].name};
+    for (const std::vector<CommandCounters>& counters : shards) {
+      stats.calls += counters[i].calls.get();
+      stats.duration_us += counters[i].duration_us.get();
+      stats.failed += counters[i].failed.get();
+      stats.rejected += counters[i].rejected.get();
+    }
+    if (stats.calls + stats.rejected != 0) used.push_back(stats);
+  }
+  return used;
+}
 
 }  // namespace
 
-RedisNodeState::RedisNodeState(std::string version, std::string node_id)
-    : version_(std::move(version)), node_id_(std::move(node_id)), started_us_(steady_us()) {}
+RedisNodeState::RedisNodeState(std::string version, std::string node_id,
+                               std::shared_ptr<spdlog::logger> logger)
+    : version_(std::move(version)),
+      node_id_(std::move(node_id)),
+      logger_(std::move(logger)),
+      started_us_(steady_us()) {}
 
 redis::ServerInfo RedisNodeState::server_info(const NodeActivity& activity, uint32_t ring_size) {
   const uint64_t resident_bytes = process_resident_bytes();
@@ -62,7 +83,23 @@ redis::ServerInfo RedisNodeState::server_info(const NodeActivity& activity, uint
           .commands_per_second = commands_per_second_,
           .user_cpu_us = to_us(cpu.ru_utime),
           .system_cpu_us = to_us(cpu.ru_stime),
-          .key_counts = std::move(key_counts)};
+          .key_counts = std::move(key_counts),
+          .command_stats = sum_commands(command_counters_),
+          .errors = errors_};
+}
+
+std::span<CommandCounters> RedisNodeState::add_command_counters() {
+  const std::lock_guard lock(mutex_);
+  return command_counters_.emplace_back(redis::all_commands().size());
+}
+
+void RedisNodeState::record_error(std::string_view error) {
+  const std::string_view word = error.substr(1, 32);
+  std::string code(word.begin(),
+                   std::ranges::find_if(word, [](char c) { return c < 'A' || c > 'Z'; }));
+  const std::lock_guard lock(mutex_);
+  if (code.empty() || (errors_.size() >= kMaxErrorCodes && !errors_.contains(code))) code = "ERR";
+  ++errors_[code];
 }
 
 void RedisNodeState::update_client_list(const redis::ClientInfo& client) {

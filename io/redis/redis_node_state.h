@@ -4,22 +4,33 @@
 
 #include <atomic>
 #include <cstdint>
+#include <list>
 #include <map>
+#include <memory>
 #include <mutex>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "core/redis/session_host.h"
+#include "io/activity/node_activity.h"
+
+namespace spdlog {
+class logger;
+}
 
 namespace vordb::io {
 
 class KeyspaceMonitor;
-class NodeActivity;
+
+struct CommandCounters {
+  SharedCounter calls, duration_us, failed, rejected;
+};
 
 class RedisNodeState {
  public:
-  RedisNodeState(std::string version, std::string node_id);
+  RedisNodeState(std::string version, std::string node_id, std::shared_ptr<spdlog::logger> logger);
 
   // The port of the listener; 0 if there is none.
   uint16_t port() const { return port_; }
@@ -29,6 +40,12 @@ class RedisNodeState {
   void set_keyspace(KeyspaceMonitor* keyspace) { keyspace_ = keyspace; }
 
   redis::ServerInfo server_info(const NodeActivity& activity, uint32_t ring_size);
+
+  // Returns counters for one shard, indexed like all_commands().
+  std::span<CommandCounters> add_command_counters();
+  // Counts an encoded error reply by its code.
+  void record_error(std::string_view error);
+  spdlog::logger& logger() const { return *logger_; }
 
   void update_client_list(const redis::ClientInfo& client);
   void remove_client(uint64_t id);
@@ -49,6 +66,7 @@ class RedisNodeState {
  private:
   const std::string version_;
   const std::string node_id_;
+  const std::shared_ptr<spdlog::logger> logger_;
   const uint64_t started_us_;
   std::atomic<uint16_t> port_ = 0;
   KeyspaceMonitor* keyspace_ = nullptr;
@@ -60,6 +78,8 @@ class RedisNodeState {
   mutable std::mutex mutex_;
   std::map<uint64_t, redis::ClientInfo> clients_;
   std::map<std::string, std::string> parameters_;
+  std::list<std::vector<CommandCounters>> command_counters_;
+  std::map<std::string, uint64_t> errors_;
   // The command rate is measured between calls of server_info() that are at least a second apart.
   uint64_t rate_start_us_ = started_us_;
   uint64_t rate_start_commands_ = 0;

@@ -112,6 +112,25 @@ class CommandTest(RedisTest):
         self.assertEqual([client.call(*command) for command in (["UNWATCH"], ["ROLE"], ["CLIENT", "NO-EVICT", "on"])],
                          [b"OK", [b"master", 0, []], b"OK"])
 
+    def test_unsupported_commands_are_reported(self):
+        (node,) = self.start_cluster(1)
+        client = self.connect(node.redis_port)
+        client.pipeline([["CLIENT", "SETNAME", "shop"], ["GET"], ["GET", "k"], ["CLIENT", "TRACKING", "on"], ["s3cret"],
+                         *[["LPUSH", "l", 1]] * 3, ["EVAL", "redis.call('GET', KEYS[2])", 2, "a", "b"],
+                         ["MULTI"], ["EVAL", "redis.call('XADD', KEYS[1])", 1, "k"], ["EXEC"]])
+        self.assertIn("'ZADD'", client.call("EVAL", "redis.call('ZADD', KEYS[1], 1, 1)", 1, "k"))
+        self.assertIn("no keyspace notifications", client.call("PSUBSCRIBE", "__keyspace@0__:*"))
+        counts = {"lpush": 3, "zadd": 1, "xadd": 1, "client|tracking": 1, "other": 1, "keyspace notifications": 1,
+                  "scripts on several keys": 1}
+        self.assertEqual({name: node.metric("vordb_redis_unsupported_total", f'"{name}"') for name in counts}, counts)
+        log = self.directory / "node1.log"
+        wait_until("the last one is logged", lambda: "shop used 'keyspace notifications'" in log.read_text())
+        self.assertEqual(log.read_text().count("shop used 'lpush'"), 1)
+        self.assertRegex(node.cli("check", status=1), r"'client\|tracking'\s+by\s+127.0.0.1:\d+\s+shop")
+        self.assertRegex(client.call("INFO", "commandstats"),
+                         rb"(?s)cmdstat_get:calls=1,[^\r]*,rejected_calls=1,failed_calls=0.*cmdstat_client\|setname:calls=1,")
+        self.assertIn(b"errorstat_ERR:count=10\r\n", client.call("INFO"))
+
     def test_an_expensive_pattern_is_rejected(self):
         (node,) = self.start_cluster(1)
         client = self.connect(node.redis_port)

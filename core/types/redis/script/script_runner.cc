@@ -47,11 +47,12 @@ bool try_guess_values(const Command& command, Arguments arguments, ReplyWriter& 
 }
 
 // Returns the error for a call that the script may catch, or an empty string.
-std::string_view call_error(const Command* command, Arguments arguments, bool is_read_only) {
-  if (!command) {
-    return find_command(arguments[0]) ? "ERR Wrong number of args calling Redis command from script"
-                                      : "ERR Unknown Redis command called from script";
-  }
+std::string call_error(const Command* command, Arguments arguments, bool is_read_only) {
+  if (!command && find_command(arguments[0]))
+    return "ERR Wrong number of args calling Redis command from script";
+  if (!command)
+    return concat(
+        {"ERR Unknown Redis command called from script: '", arguments[0].substr(0, 64), "'"});
   if (command->has(Command::kScript) ||
       !(command->has(Command::kReads) || command->has(Command::kWrites) ||
         command->name == "publish"))
@@ -108,8 +109,7 @@ void ScriptRunner::call_command(KeyCall& script, Arguments keys, Arguments argum
   std::string error;
   const Command* const command = resolve_command(arguments, &error);
   if (command && try_call_without_key(*command, arguments, script.context.now_ms, out)) return;
-  if (const std::string_view invalid = call_error(command, arguments, is_read_only);
-      !invalid.empty())
+  if (const std::string invalid = call_error(command, arguments, is_read_only); !invalid.empty())
     return out.error(invalid);
   if (command->keys.first == 0 && !command->on_key) {
     return budget_.abort(concat({"ERR a script cannot call ", to_upper(command->name),
