@@ -193,7 +193,12 @@ void ServerConnection::flush() {
     self->on_written(error);
   };
   if (is_disconnected_) return boost::asio::post(shared_->loop, std::move(done));
-  boost::asio::async_write(socket_, boost::asio::buffer(write_buffer_), write_all_at_once,
+  // A client that is reading a large response is not idle.
+  const auto on_progress = [this](error_code error, size_t written) {
+    if (write_buffer_.size() > kMinEvictionBytes) last_active_us_ = steady_us();
+    return write_all_at_once(error, written);
+  };
+  boost::asio::async_write(socket_, boost::asio::buffer(write_buffer_), on_progress,
                            std::move(done));
 }
 

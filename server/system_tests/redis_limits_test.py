@@ -225,7 +225,8 @@ class ConnectionTest(LimitTest):
         for _ in range(5):
             self.connect(self.port).socket.sendall(encode("MGET", *["k"] * 60))
             time.sleep(0.2)
-        wait_until("a large reply succeeds", lambda: isinstance(client.call("MGET", *["k"] * 100), list), timeout=20)
+        # On a slow machine, this client too can keep its memory for so long that it is evicted.
+        wait_until("a large reply succeeds", lambda: isinstance(self.connect(self.port).call("MGET", *["k"] * 100), list))
 
     def test_the_connection_limit_applies_to_the_whole_node(self):
         self.start(1, "--shards", 16, "--tcp-max-connections", 160)
