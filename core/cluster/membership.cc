@@ -1,10 +1,23 @@
 #include "core/cluster/membership.h"
 
+#include <algorithm>
+
 #include "core/base/assert.h"
 #include "core/cluster/join/admission.h"
 #include "core/cluster/node_startup.h"
 
 namespace vordb::cluster {
+
+namespace {
+
+// Restored members may have removed this node while it was away. It must then stop serving.
+bool is_removal_of(NodeNumber node, const pb::ConfigurationUpdate& update) {
+  return std::ranges::any_of(update.configuration().members(), [&](const pb::MemberRecord& m) {
+    return m.node() == node && MemberStatus(m.status()) == MemberStatus::kRemoved;
+  });
+}
+
+}  // namespace
 
 Membership::Membership(const StartupState& start, const NodeOptions& options)
     : node_(options, start.node, start.nonce, start.configuration),
@@ -141,11 +154,12 @@ void Membership::step(const IncomingMessage& incoming, Turn& turn) {
     return;
   }
 
-  // Messages from members. A chosen configuration is valid regardless of its sender. All other
-  // messages are ignored if they were meant for a previous member at this address, or come from a
-  // process that is not accepted.
+  // Messages from members. Those of a process that is not accepted are ignored, because a majority
+  // of clones chooses configurations of its own. Only a configuration is valid even if it was meant
+  // for a previous member at this address.
   record_message(incoming.addressing, from, message.epoch(), turn);
-  if (body.has_config_update())
+  if (body.has_config_update() && (handshakes_.accepts(from, incoming.addressing.start_id) ||
+                                   is_removal_of(ctx.self(), body.config_update())))
     config_log_.receive_update(from, message.epoch(), body.config_update(), ctx);
   if (!handshakes_.is_verified(from, incoming.addressing, node_)) return;
   if (body.has_heartbeat()) {

@@ -37,6 +37,8 @@ absl::Status read_starts(Env& env, const pb::NodeRecord& node, StartupState* sta
   if (!status.ok() && !absl::IsNotFound(status)) return status;
   state->peer_processes = cluster::PeerProcessTracker(record);
   state->history.current = {record.start_id(), node.boot(), position};
+  for (const pb::ProcessRecord& process : record.earlier_serving())
+    state->history.earlier_serving.push_back(cluster::from_pb(process));
   if (record.boot() != node.boot()) {
     // The previous version did not write this record, so assume that its start served.
     state->history.last_serving = {0, node.boot(), position};
@@ -253,7 +255,7 @@ absl::StatusOr<StartupState> start_node(uint16_t shard, const NodeOptions& optio
   if (status = read_corruption_flag(env, &state); !status.ok()) return status;
   if (status = read_votes(env, &state); !status.ok()) return status;
   if (shard != 0 || state.node == 0 || state.service != ServiceLevel::kNormal) return state;
-  state.history.last_serving = state.history.current;
+  state.history.mark_serving();
   Batch batch;
   cluster::put_process_history(state.history, state.peer_processes, &batch);
   if (status = env.disk.commit_at_start(batch); !status.ok()) return status;

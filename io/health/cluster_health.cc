@@ -154,8 +154,12 @@ class HealthEvaluator {
     warn("members", report.node_id(),
          fmt::format("{} is not serving requests ({}): {}.", report.node_id(), report.state(),
                      report.reason()),
-         fmt::format("If this persists, read the log on {}: `journalctl -u vordb`.",
-                     report.node_id()));
+         report.state() == "copy"
+             ? "Other members have seen a newer state of its data directory. If the members with "
+               "current data lack a majority, run `vordb-cli cluster force --keep` on them, and "
+               "start this node once with --fresh-start; see docs/operations/backup.md."
+             : fmt::format("If this persists, read the log on {}: `journalctl -u vordb`.",
+                           report.node_id()));
     block_restart();
   }
 
@@ -397,6 +401,7 @@ class HealthEvaluator {
     list_site_links();
     check_site_sizes();
     for (const SiteLinkHealth& link : health_.site_links) {
+      if (is_stale_site(link.from.site)) continue;  // the network is not the cause
       if (!link.from.is_reachable) {
         warn("replicas", "",
              fmt::format("Site {} has not heard from site {} for {} s.", link.site, link.from.site,
@@ -422,6 +427,13 @@ class HealthEvaluator {
           "Use three sites of similar size, or be ready to recover with `vordb-cli cluster force`; "
           "see docs/operations/sites.md.");
     }
+  }
+
+  bool is_stale_site(const std::string& site) const {
+    return std::ranges::all_of(health_.members, [&](const MemberHealth& m) {
+      return m.member.site != site ||
+             (m.observation.report && m.observation.report->state() == "copy");
+    });
   }
 
   void check_site_sizes() {

@@ -28,9 +28,10 @@ void mark_clone(const std::string& other_address, Context& ctx) {
                    other_address.empty() ? "another address" : other_address,
                    " from a newer copy of the data directory. This disk lacks the writes made to "
                    "that copy, so this process will not serve requests. If this disk is a backup "
-                   "restored at the member's own address, the node will erase the restored data "
+                   "restored at the member's own address, and the other members have a majority, "
+                   "the node will erase the restored data "
                    "and rejoin the cluster automatically. Otherwise, stop this process, and run "
-                   "the member only from the newer copy"));
+                   "the member only from the newer copy, or see docs/operations/backup.md"));
   ctx.config_log.abandon_proposal();
   ctx.set_service(ServiceLevel::kClone);
 }
@@ -137,6 +138,8 @@ void Handshakes::send(const Step& next, Context& ctx) {
   handshake->set_address(ctx.options().address);
   *handshake->mutable_heartbeat() = ctx.liveness.make_heartbeat(next.to, ctx);
   to_pb(ctx.clone_detector.history().last_serving, handshake->mutable_last_serving());
+  for (const ProcessRecord& process : ctx.clone_detector.history().earlier_serving)
+    to_pb(process, handshake->add_earlier_serving());
   handshake->set_is_clone(has_no_vnodes(ctx.service()));
   handshake->set_member_nonce(ctx.node.member()->nonce);
   handshake->set_step(next.step);
@@ -180,8 +183,9 @@ void Handshakes::receive_from_member(const pb::PeerMessage& message, Context& ct
   if (!handshake.is_clone()) ctx.clock_check.record_heartbeat(from, handshake.heartbeat(), ctx);
 
   // Decide on the member's process, once an echo has verified its address.
-  const ProcessHistory history{sender_process(handshake.heartbeat()),
-                               from_pb(handshake.last_serving())};
+  ProcessHistory history{sender_process(handshake.heartbeat()), from_pb(handshake.last_serving())};
+  for (const pb::ProcessRecord& process : handshake.earlier_serving())
+    history.earlier_serving.push_back(from_pb(process));
   bool has_changed = false;
   if (handshake.is_clone()) {
     has_changed = peer_processes_.record_clone(from, history.current.id);

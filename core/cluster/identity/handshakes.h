@@ -35,6 +35,10 @@ class Handshakes {
   bool is_verified(NodeNumber from, const Addressing& addressing, const LocalNode& node) const {
     return addressing.to == node.number() && peer_processes_.accepts(from, addressing.start_id);
   }
+  // Whether the process is the accepted one of `from`, or none is known.
+  bool accepts(NodeNumber from, uint64_t start_id) const {
+    return peer_processes_.accepts(from, start_id);
+  }
   // The verified address of the member, or else its address in the configuration.
   const std::string& address_of(const Member& member) const;
   // Persists the fact that the member's process is serving when a heartbeat first shows it.

@@ -99,6 +99,8 @@ void put_process_history(const ProcessHistory& history, const PeerProcessTracker
   record.set_boot(history.current.boot);
   record.set_start_id(history.current.id);
   to_pb(history.last_serving, record.mutable_last_serving());
+  for (const ProcessRecord& process : history.earlier_serving)
+    to_pb(process, record.add_earlier_serving());
   record.set_serving(history.last_serving.id == history.current.id);
   peer_processes.add_to(record);
   batch->put(kMetaFamily, key, encode_record(key, record));

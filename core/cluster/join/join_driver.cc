@@ -124,8 +124,10 @@ void JoinDriver::begin_rejoin(Context& ctx) {
 void JoinDriver::tick(Context& ctx) {
   const uint64_t now_us = ctx.now_us();
   if (ctx.service() == ServiceLevel::kNoData) begin_rejoin(ctx);
+  // Without a majority, the operator must choose the side to keep, and may still need this data.
   if (ctx.service() == ServiceLevel::kClone &&
-      ctx.clone_detector.detect_restored_backup(ctx.options().address, now_us, ctx.timeouts()))
+      ctx.clone_detector.detect_restored_backup(ctx.options().address, now_us, ctx.timeouts()) &&
+      ctx.clone_detector.has_reports_of_majority(ctx.config(), now_us, ctx.timeouts()))
     discard_disk("this disk is a stale backup that replaced the member's current disk", ctx);
   if (!attempt_) return;
   if (attempt_->is_confirming()) {

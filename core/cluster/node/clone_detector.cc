@@ -44,6 +44,7 @@ void CloneDetector::record_report(NodeNumber node, PeerReport report) {
 
 void CloneDetector::record_acceptance(NodeNumber node, uint64_t nonce_sent_us) {
   peers_[node].accepted_us = std::max<uint64_t>(nonce_sent_us, 1);
+  peers_[node].has_ever_accepted = true;
 }
 
 bool CloneDetector::is_accepted_by(NodeNumber node, uint64_t now_us,
@@ -56,7 +57,7 @@ bool CloneDetector::is_accepted_by(NodeNumber node, uint64_t now_us,
 void CloneDetector::record_handshake(NodeNumber from, NodeNumber self,
                                      const pb::Handshake& handshake,
                                      std::optional<uint64_t> nonce_sent_us, uint64_t now_us) {
-  if (handshake.is_clone()) return;
+  if (handshake.is_clone()) return record_report(from, {});
   const pb::KnownStart& reported = handshake.receiver();
   // The report may be meant for a previous member at this address.
   if (reported.node() != self) return;
@@ -133,9 +134,11 @@ CloneDetector::Verdict CloneDetector::verdict(const Configuration& configuration
     accepting += accepts;
   }
   for (const auto& [node, peer] : peers_) {
-    if (!is_fresh(peer.report, now_us, timeouts) || !conflicts_with(peer.report, history_))
+    // An operator who has removed a member has given up the writes that only it has seen.
+    if (!configuration.is_member(node) || !is_fresh(peer.report, now_us, timeouts) ||
+        !conflicts_with(peer.report, history_))
       continue;
-    if (!is_serving()) return Verdict::kClone;
+    if (!is_serving() || !peer.has_ever_accepted) return Verdict::kClone;
     conflicting += std::binary_search(voters.begin(), voters.end(), node);
   }
   if (is_majority(conflicting, voters.size())) return Verdict::kClone;
@@ -175,6 +178,15 @@ bool CloneDetector::detect_restored_backup(const std::string& address, uint64_t 
   }
   if (restored_since_us_ == 0) restored_since_us_ = std::max<uint64_t>(now_us, 1);
   return now_us >= std::max(restored_since_us_, duplicate_seen_us_) + timeouts.wait_us;
+}
+
+bool CloneDetector::has_reports_of_majority(const Configuration& configuration, uint64_t now_us,
+                                            const Timeouts& timeouts) const {
+  std::vector<NodeNumber> reporters;
+  for (const auto& [node, peer] : peers_) {
+    if (is_fresh(peer.report, now_us, timeouts)) reporters.push_back(node);
+  }
+  return has_acceptor_majority(configuration, reporters);
 }
 
 }  // namespace vordb::cluster

@@ -56,7 +56,7 @@ class CloneDetector {
 
   void set_service(ServiceLevel service) { service_ = service; }
   // Records this process as the last to serve. The caller must persist history().
-  void mark_serving() { history_.last_serving = history_.current; }
+  void mark_serving() { history_.mark_serving(); }
 
   // The action that the caller must take.
   enum class Action { kNone, kServe, kRejectRequests, kMarkClone };
@@ -107,8 +107,9 @@ class CloneDetector {
   bool is_accepted_by(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const;
 
   // A report conflicts if it shows writes that this disk lacks. One conflicting report marks a
-  // waiting process as a clone. A process that is already serving is marked only if a majority of
-  // the acceptors sends conflicting reports.
+  // process as a clone, even if it arrives after the process has stopped waiting for its sender.
+  // Members that had accepted a serving process mark it only if they are a majority of the
+  // acceptors.
   Verdict verdict(const Configuration& configuration, NodeNumber self, uint64_t now_us,
                   const Timeouts& timeouts) const;
   // Returns the recent conflicting report that names the latest process; null if there is none.
@@ -119,6 +120,9 @@ class CloneDetector {
   // `address`, and that process has not been seen for `timeouts.wait_us`.
   bool detect_restored_backup(const std::string& address, uint64_t now_us,
                               const Timeouts& timeouts);
+  // Whether the members with recent reports, which excludes clones, could admit this node again.
+  bool has_reports_of_majority(const Configuration& configuration, uint64_t now_us,
+                               const Timeouts& timeouts) const;
   // Records a handshake from another process with this node's member number.
   void record_duplicate(uint64_t now_us) { duplicate_seen_us_ = now_us; }
 
@@ -132,8 +136,9 @@ class CloneDetector {
   struct Peer {
     uint64_t responded_us = 0;
     uint64_t accepted_us = 0;  // when the nonce of the last accepting response was sent
+    bool has_ever_accepted = false;
     PeerReport report;
-    VORDB_FIELDS(Peer, responded_us, accepted_us, report)
+    VORDB_FIELDS(Peer, responded_us, accepted_us, has_ever_accepted, report)
   };
   ProcessHistory history_;
   ServiceLevel service_;

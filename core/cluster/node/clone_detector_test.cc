@@ -74,6 +74,7 @@ TEST_CASE("clone detector: an acceptance expires, and a pause invalidates it") {
 TEST_CASE(
     "clone detector: one conflict marks a waiting start as a clone, a majority a serving one") {
   Fixture fixture(3);
+  for (const NodeNumber node : {2, 3}) fixture.clone_detector.record_acceptance(node, 101);
   fixture.receive_report(2, kConflictingReport, 110);
   CHECK(fixture.verdict_at(111) == Verdict::kClone);
   CHECK(fixture.verdict_at(111, true) != Verdict::kClone);

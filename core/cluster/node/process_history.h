@@ -8,7 +8,9 @@
 // Labels such as C24 refer to rules in docs/internals/membership.md.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <vector>
 
 #include "core/base/fields.h"
 
@@ -23,10 +25,24 @@ struct ProcessRecord {
   VORDB_FIELDS(ProcessRecord, id, boot, position)
 };
 
+inline constexpr size_t kMaxEarlierProcesses = 32;
+
 struct ProcessHistory {
   ProcessRecord current;
   ProcessRecord last_serving;  // last process that served, with its final position
-  VORDB_FIELDS(ProcessHistory, current, last_serving)
+  // The processes that served before it, oldest first. A clone that has served is still recognized,
+  // because these lack the original's later processes or writes.
+  std::vector<ProcessRecord> earlier_serving = {};
+
+  // Records the current process as the last to serve.
+  void mark_serving() {
+    if (last_serving.boot != 0 && last_serving.id != current.id)
+      earlier_serving.push_back(last_serving);
+    if (earlier_serving.size() > kMaxEarlierProcesses)
+      earlier_serving.erase(earlier_serving.begin());
+    last_serving = current;
+  }
+  VORDB_FIELDS(ProcessHistory, current, last_serving, earlier_serving)
 };
 
 // Returns true if the disk with this history is at least as recent as the state in which a peer
@@ -35,7 +51,11 @@ inline bool descends_from(const ProcessHistory& history, const ProcessRecord& se
   if (seen_by_peer.id == 0 || history.current.id == seen_by_peer.id) return true;
   if (history.last_serving.id == seen_by_peer.id)
     return history.last_serving.position >= seen_by_peer.position;
-  return history.last_serving.boot > seen_by_peer.boot;
+  const std::vector<ProcessRecord>& earlier = history.earlier_serving;
+  for (const ProcessRecord& process : earlier) {
+    if (process.id == seen_by_peer.id) return process.position >= seen_by_peer.position;
+  }
+  return (earlier.empty() ? history.last_serving : earlier.front()).boot > seen_by_peer.boot;
 }
 
 }  // namespace vordb::cluster

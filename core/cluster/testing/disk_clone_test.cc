@@ -181,6 +181,67 @@ TEST_CASE("clones: a join request does not replace a running member") {
   }
 }
 
+// n1 and n2 are restored from backups, and serve for a while before they reach n3.
+TEST_CASE("clones: a restored majority stops serving when it reaches a current member") {
+  const auto harness = cluster_of_three(1);
+  const harness::DiskImage backups[] = {harness->nodes[0]->disk, harness->nodes[1]->disk};
+  int restarts = 1;
+  SUBCASE("the backups are snapshots of the last processes") { restarts = 0; }
+  SUBCASE("the originals have restarted since") {}
+  const auto restart_both = [&](int times, uint64_t wait_ms) {
+    for (int i = 0; i < times; ++i) {
+      for (const size_t node : {0, 1}) harness->crash(node);
+      for (const size_t node : {0, 1}) harness->start(node);
+      harness->run_ms(wait_ms);
+    }
+  };
+  restart_both(restarts, 1'000);
+  harness->create_bucket(0, "since");
+  harness->run_ms(1'000);
+  harness->isolate(2, true);
+  harness->forget_chosen();
+  for (const size_t node : {0, 1}) harness->nodes[node]->disk = backups[node];
+  restart_both(3, 3'000);
+  for (const char* name : {"a", "b", "c"}) harness->create_bucket(0, name);
+  harness->run_ms(1'000);
+  REQUIRE(harness->configuration_of(0).epoch > harness->configuration_of(2).epoch + 1);
+
+  harness->isolate(2, false);
+  harness->run_ms(10'000);
+  CHECK(harness->configuration_of(2).bucket("since"));
+  CHECK_FALSE(harness->nodes[2]->is_paused);
+  for (const size_t node : {0, 1}) {
+    CHECK(harness->nodes[node]->is_paused);
+    CHECK(has_warning(*harness, node, "this disk is a stale clone"));
+    CHECK_FALSE(has_warning(*harness, node, "discarding its data"));
+  }
+  const uint64_t force = harness->submit_change(2, ClusterChange::Kind::kForce, "", true);
+  CHECK(harness->run_until(10'000, [&] { return harness->has_succeeded(force); }));
+}
+
+TEST_CASE("clones: a member that a restored majority has removed stops, and stops no other") {
+  const auto harness = cluster_of_three(1);
+  const harness::DiskImage backups[] = {harness->nodes[0]->disk, harness->nodes[1]->disk};
+  harness->create_bucket(0, "since");
+  harness->run_ms(1'000);
+  harness->isolate(2, true);
+  harness->forget_chosen();
+  for (const size_t node : {0, 1}) {
+    harness->crash(node);
+    harness->nodes[node]->disk = backups[node];
+    harness->start(node);
+  }
+  harness->run_ms(3'000);
+  const uint64_t removal = harness->submit_change(0, ClusterChange::Kind::kRemove, "n3", true);
+  REQUIRE(harness->run_until(10'000, [&] { return harness->has_succeeded(removal); }));
+  harness->create_bucket(0, "later");
+  harness->run_ms(3'000);
+  harness->isolate(2, false);
+  harness->run_ms(5'000);
+  CHECK(harness->nodes[2]->status() == MemberStatus::kRemoved);
+  for (const size_t node : {0, 1}) CHECK_FALSE(harness->nodes[node]->is_paused);
+}
+
 // Such a node can serve data, but may not vote.
 TEST_CASE(
     "clones: a node that starts alone serves after a timeout, but only at its known address") {
