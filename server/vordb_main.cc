@@ -284,7 +284,13 @@ void shut_down(int signal, uint64_t delay_ms, io::Runtime& runtime, spdlog::logg
     while (std::chrono::steady_clock::now() < end && !is_interrupted())
       std::this_thread::sleep_for(std::chrono::milliseconds(20));
   }
-  if (const absl::Status status = runtime.hand_over(is_interrupted); !status.ok()) {
+  const auto on_slow_handover = [&] {
+    log.info(
+        "waiting for the other members to take over; send SIGTERM or SIGINT again to stop at once");
+    notify_service_manager("EXTEND_TIMEOUT_USEC=60000000");
+  };
+  if (const absl::Status status = runtime.hand_over(on_slow_handover, is_interrupted);
+      !status.ok()) {
     log.warn("cannot hand over the home replicas of Redis keys: {}", std::string(status.message()));
   }
   if (runtime.drain(kDrainMs, on_extended, is_interrupted)) return;

@@ -453,6 +453,10 @@ struct ShardReport {
   bool is_stopping = false;      // the shard has received NodeStopping
   bool awaits_handover = false;  // while stopping: a home is local, or still needs this node
   bool is_catching_up = false;   // a vnode may lack many writes
+  // While stopping, the measures of the other owners' catch-up: the mutations that each member of
+  // the site lacks, and the total size of the snapshots sent.
+  std::map<NodeNumber, uint64_t> missing_dots = {};
+  uint64_t snapshot_bytes = 0;
   // While stopping, the homes to give away. Otherwise those to claim.
   std::vector<HomeMove> home_moves = {};
   std::vector<BucketId> written_databases = {};  // the unopened databases that have data (H9)
@@ -460,7 +464,8 @@ struct ShardReport {
   bool operator==(const ShardReport&) const = default;
   VORDB_FIELDS(ShardReport, shard, shards, epoch, is_paused, caught_up_vnodes, drained_partitions,
                complete_placements, has_data, has_corruption, has_passed_barrier, is_stopping,
-               awaits_handover, is_catching_up, home_moves, written_databases)
+               awaits_handover, is_catching_up, missing_dots, snapshot_bytes, home_moves,
+               written_databases)
 };
 
 using Message =

@@ -37,6 +37,7 @@ absl::Status read_starts(Env& env, const pb::NodeRecord& node, StartupState* sta
   if (!status.ok() && !absl::IsNotFound(status)) return status;
   state->peer_processes = cluster::PeerProcessTracker(record);
   state->history.current = {record.start_id(), node.boot(), position};
+  state->history.has_handed_over = record.handed_over();
   for (const pb::ProcessRecord& process : record.earlier_serving())
     state->history.earlier_serving.push_back(cluster::from_pb(process));
   if (record.boot() != node.boot()) {

@@ -59,11 +59,22 @@ bool should_claim(const vnode::Vnode& vnode, const vnode::Turn& turn) {
          });
 }
 
+// All vnodes count, because those with a database may wait for the transfers of the others.
+void add_catch_up_progress(const VnodeSet& vnodes, ShardReport& report) {
+  report.snapshot_bytes = vnodes.metrics.replication.snapshot_bytes_sent;
+  vnodes.for_each([&](const vnode::Vnode& vnode) {
+    for (const auto& [peer, dots] : vnode.unacknowledged_dots()) {
+      if (contains(vnode.roles().site_peers, peer)) report.missing_dots[peer] += dots;
+    }
+  });
+}
+
 }  // namespace
 
 void add_homes(const VnodeSet& vnodes, const vnode::Turn& turn, ShardReport& report) {
   report.is_stopping = turn.is_stopping;
   const bool is_healthy = !turn.is_clock_ahead && !turn.is_disk_stalled && !report.has_corruption;
+  if (turn.is_stopping) add_catch_up_progress(vnodes, report);
   HomeCounts received;
   vnodes.for_each([&](const vnode::Vnode& vnode) {
     for (const BucketId bucket : vnode.state().status.buckets) {

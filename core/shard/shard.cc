@@ -644,7 +644,7 @@ ShardStats Shard::stats(uint64_t now_ms) const {
   stats.started_after_failure =
       at_start.has_database() &&
       at_start.site_members(at_start.site_of(s.start_state.node)).size() > 1 &&
-      !at_start.is_stopping(s.start_state.node);
+      !s.start_state.history.has_handed_over;
   stats.is_isolated = s.configuration->has_other_members(s.start_state.node) &&
                       std::all_of(s.configuration->members.begin(), s.configuration->members.end(),
                                   [&](const Member& member) {

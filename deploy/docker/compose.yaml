@@ -5,7 +5,7 @@
 x-node: &node
   image: vordb
   restart: on-failure
-  stop_grace_period: 60s
+  stop_grace_period: 1h
   read_only: true
   ulimits:
     nofile: 65536

@@ -56,7 +56,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
+      # A node exits by itself, but first waits while a restarted member catches up.
+      terminationGracePeriodSeconds: 3600
       securityContext:
         runAsNonRoot: true
         fsGroup: 10001

@@ -627,7 +627,7 @@ void AdminService::submit_change(ClusterChange change, AdminCallback<AdminOutcom
         plan_change(*shards_.front()->configuration(),
                     {change.kind, change.node, "", change.site, change.survivors}, {})
             .warnings;
-  if (change.kind != ClusterChange::Kind::kLeave) {
+  if (change.kind != ClusterChange::Kind::kLeave && change.kind != ClusterChange::Kind::kStop) {
     pending.timeout_timer = std::make_unique<boost::asio::steady_timer>(shards_.front()->loop());
     pending.timeout_timer->expires_after(kChangeTimeout);
     pending.timeout_timer->async_wait(

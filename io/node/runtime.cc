@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <future>
@@ -303,20 +304,27 @@ uint64_t Runtime::begin_draining(uint64_t delay_ms) {
   return delay_ms - std::min(delay_ms, (steady_us() - since_us) / 1000);
 }
 
-absl::Status Runtime::hand_over(const std::function<bool()>& is_interrupted) {
-  // The membership actor responds within 3 s, unless its shard is blocked.
-  constexpr int kMaxPolls = 200;
+absl::Status Runtime::hand_over(const std::function<void()>& on_extended,
+                                const std::function<bool()>& is_interrupted) {
+  // The membership actor responds when the handover ends or stalls, unless its shard is blocked.
+  constexpr int kPollsPerCheck = 200;
   constexpr std::chrono::milliseconds kPollInterval{20};
   const auto promise = std::make_shared<std::promise<AdminOutcome>>();
   std::future<AdminOutcome> outcome = promise->get_future();
   impl_->admin_service.hand_over(
       [promise](AdminOutcome result) { promise->set_value(std::move(result)); });
-  for (int poll = 0; poll < kMaxPolls && !is_interrupted(); ++poll) {
-    if (outcome.wait_for(kPollInterval) != std::future_status::ready) continue;
-    const std::optional<ClientError> error = outcome.get().error;
-    return error ? absl::UnavailableError(error->message) : absl::OkStatus();
+  for (;;) {
+    const auto has_run = std::make_shared<std::atomic<bool>>(false);
+    impl_->shards.front()->post([has_run] { *has_run = true; });
+    for (int poll = 0; poll < kPollsPerCheck; ++poll) {
+      if (is_interrupted()) return absl::CancelledError("the handover was interrupted");
+      if (outcome.wait_for(kPollInterval) != std::future_status::ready) continue;
+      const std::optional<ClientError> error = outcome.get().error;
+      return error ? absl::UnavailableError(error->message) : absl::OkStatus();
+    }
+    if (!*has_run) return absl::DeadlineExceededError("the first server thread is blocked");
+    on_extended();
   }
-  return absl::DeadlineExceededError("the handover did not complete");
 }
 
 bool Runtime::drain(uint64_t timeout_ms, const std::function<void()>& on_extended,

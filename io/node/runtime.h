@@ -88,9 +88,10 @@ class Runtime {
   uint64_t begin_draining(uint64_t delay_ms);
 
   // Moves the node's home replicas to other members, and keeps serving meanwhile. Call it before
-  // drain(). Blocks for up to 4 s, or until `is_interrupted` returns true. After an error, other
-  // members see the exit as a failure.
-  absl::Status hand_over(const std::function<bool()>& is_interrupted);
+  // drain(). Blocks while the handover progresses, or until `is_interrupted` returns true, and
+  // calls `on_extended` every 4 s. After an error, other members see the exit as a failure.
+  absl::Status hand_over(const std::function<void()>& on_extended,
+                         const std::function<bool()>& is_interrupted);
 
   // Stops accepting requests and completes those in flight. Returns true once all responses are
   // sent and all commits are done, or false after `timeout_ms` in which no request has made

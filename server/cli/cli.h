@@ -39,6 +39,8 @@ enum CliExit : int {
 
 // The timeout for cluster configuration changes, to which a node responds within 40 s.
 inline constexpr int kChangeTimeoutMs = 45000;
+// The timeout for commands that wait for a transfer of data. The node ends one that cannot proceed.
+inline constexpr int kTransferTimeoutMs = INT32_MAX;
 
 inline constexpr const char* kPackageConfigFile = "/etc/vordb/vordb.toml";
 

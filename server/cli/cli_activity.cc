@@ -219,7 +219,14 @@ int close_client(Cli& cli, const ActivityOptions& options) {
 }
 
 int drain_node(Cli& cli, const ActivityOptions& options) {
-  return print_ok(cli, send_command(cli, options.cancel ? "/admin/resume" : "/admin/drain"));
+  if (options.cancel) return print_ok(cli, send_command(cli, "/admin/resume"));
+  Json json;
+  exit_on_failure(cli_http_call(cli, "POST", "/admin/drain", "{}", kTransferTimeoutMs, &json));
+  const Json warnings = json.value("warnings", Json::array());
+  if (warnings.empty()) return print_ok(cli, json);
+  throw CommandError(kCliIncomplete, "UNAVAILABLE",
+                     "the node is draining, but " + warnings.front().get<std::string>(),
+                     "Run `vordb-cli check`, and repeat the command before you stop the node.");
 }
 
 int compact_node(Cli& cli, const ActivityOptions& options) {

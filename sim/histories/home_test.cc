@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <string>
+#include <vector>
 
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/config/ring.h"
@@ -262,6 +263,34 @@ TEST_CASE_FIXTURE(Cluster, "H5: a stopping home stays until its successor has it
   harness.run_for(1'000);
   CHECK(may_exit());
   CHECK(harness.fallbacks() == 0);
+}
+
+TEST_CASE_FIXTURE(Cluster, "H5: a stopping home stays while the catch-up progresses") {
+  bool is_stalled = false;
+  SUBCASE("it progresses") {}
+  SUBCASE("it stalls") { is_stalled = true; }
+  harness.drop_data_from(a);
+  harness.sent_messages.clear();
+  for (int i = 0; i < 8; ++i) run(a, "INCR k");
+  std::vector<pb::PeerMessage> deltas;
+  for (const auto& sent : harness.sent_messages) {
+    pb::PeerMessage message;
+    if (sent.to == b && message.ParseFromString(sent.bytes) && message.has_delta())
+      deltas.push_back(message);
+  }
+  REQUIRE(deltas.size() == 8);
+  const auto may_exit = stop(a);
+  for (const pb::PeerMessage& delta : deltas) {
+    harness.run_for(2'000);
+    if (is_stalled) continue;
+    REQUIRE_FALSE(may_exit());
+    for (const size_t node : {b, c}) harness.inject(node, delta);
+  }
+  harness.run_for(2'000);
+  REQUIRE(may_exit());
+  CHECK(harness.change_replies.at(a).has_value() == is_stalled);
+  REQUIRE(harness.restart(a).ok());
+  CHECK(harness.shard(a).stats(0).started_after_failure == is_stalled);
 }
 
 TEST_CASE_FIXTURE(Cluster, "H5: a stopping node stays until all members use the new homes") {

@@ -271,4 +271,10 @@ void Handshakes::run_clone_check(Context& ctx) {
   }
 }
 
+void Handshakes::store_handover(bool is_complete, Context& ctx) const {
+  if (ctx.clone_detector.history().has_handed_over == is_complete) return;
+  ctx.clone_detector.set_handed_over(is_complete);
+  store_process_history(WriteKind::kOther, ctx);
+}
+
 }  // namespace vordb::cluster

@@ -75,6 +75,8 @@ class Handshakes {
   // Acts on the members' reports. The process may mark itself as a clone, or start a commit of
   // WriteKind::kServing, after which it may serve.
   void run_clone_check(Context& ctx);
+  // Persists whether an exit would be planned, which the next process reports.
+  void store_handover(bool is_complete, Context& ctx) const;
 
  private:
   // One message of a handshake (pb::Handshake) that is yet to be sent.

@@ -101,6 +101,7 @@ void put_process_history(const ProcessHistory& history, const PeerProcessTracker
   to_pb(history.last_serving, record.mutable_last_serving());
   for (const ProcessRecord& process : history.earlier_serving)
     to_pb(process, record.add_earlier_serving());
+  record.set_handed_over(history.has_handed_over);
   record.set_serving(history.last_serving.id == history.current.id);
   peer_processes.add_to(record);
   batch->put(kMetaFamily, key, encode_record(key, record));

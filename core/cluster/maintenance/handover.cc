@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/cluster/config/homes.h"
+#include "core/cluster/identity/handshakes.h"
 #include "core/cluster/join/join_driver.h"
 #include "core/cluster/liveness/liveness.h"
 
@@ -11,7 +12,8 @@ namespace vordb::cluster {
 
 namespace {
 
-constexpr uint64_t kHandoverTimeoutUs = 3'000'000;
+// A handover fails after this long without progress.
+constexpr uint64_t kHandoverStallUs = 10'000'000;
 
 // Whether the reports reflect the configuration, and whether the node is stopping.
 bool are_current(std::span<const ShardReport> reports, const Context& ctx) {
@@ -61,13 +63,14 @@ void Handover::begin_stop(const Requester& requester, Context& ctx) {
   if (!ctx.node.is_member() || !ctx.config().has_database() || site_peers(ctx).empty() ||
       ctx.join.is_joining() || ctx.node.restricted(ctx.service()) != ServiceLevel::kNormal)
     return respond(requester, std::nullopt, ctx);
-  stop_ = Stop{requester, ctx.now_us() + kHandoverTimeoutUs};
+  stop_ = Stop{requester, ctx.now_us() + kHandoverStallUs};
   ctx.node.set_stopping(true);
   ctx.notify_shards(NodeStopping{});
 }
 
 void Handover::cancel_stop(const Requester& requester, Context& ctx) {
   if (stop_) finish_stop("the handover was cancelled", ctx);
+  ctx.handshakes.store_handover(/*is_complete=*/false, ctx);
   ctx.node.set_stopping(false);
   ctx.notify_shards(NodeStopping{.is_stopping = false});
   respond(requester, std::nullopt, ctx);
@@ -96,9 +99,27 @@ void Handover::advance(std::span<const ShardReport> reports, Context& ctx) {
     ctx.config_log.submit_internal(std::move(claims), ctx);
 }
 
+// Only a new minimum is progress, so a backlog that grows or fluctuates cannot delay the exit.
+void Handover::extend_deadline(std::span<const ShardReport> reports, uint64_t now_us) {
+  std::map<NodeNumber, uint64_t> missing_dots;
+  uint64_t snapshot_bytes = 0;
+  for (const ShardReport& report : reports) {
+    snapshot_bytes += report.snapshot_bytes;
+    for (const auto& [peer, dots] : report.missing_dots) missing_dots[peer] += dots;
+  }
+  bool has_progressed = snapshot_bytes > std::exchange(stop_->snapshot_bytes, snapshot_bytes);
+  for (const auto& [peer, dots] : missing_dots) {
+    uint64_t& fewest = stop_->missing_dots.try_emplace(peer, dots).first->second;
+    has_progressed |= dots < fewest;
+    fewest = std::min(fewest, dots);
+  }
+  if (has_progressed) stop_->deadline_us = now_us + kHandoverStallUs;
+}
+
 void Handover::advance_stop(std::span<const ShardReport> reports, Context& ctx) {
   if (!ctx.node.is_member()) return finish_stop(nullptr, ctx);
   if (are_current(reports, ctx)) {
+    extend_deadline(reports, ctx.now_us());
     ConfigOperation operation = home_operation(ConfigOperation::Kind::kStop, reports, ctx);
     if (!ctx.config().is_stopping(ctx.self()) || !operation.home_moves.empty()) {
       ctx.config_log.submit_internal(std::move(operation), ctx);
@@ -116,11 +137,12 @@ void Handover::advance_stop(std::span<const ShardReport> reports, Context& ctx) 
   } else if (!ctx.config().is_stopping(ctx.self()) && !ctx.liveness.has_majority(ctx)) {
     finish_stop("no majority of the members is reachable", ctx);
   } else if (ctx.now_us() >= stop_->deadline_us) {
-    finish_stop("the other members did not take over within 3 s", ctx);
+    finish_stop("the other members have not taken over, and have made no progress for 10 s", ctx);
   }
 }
 
 void Handover::finish_stop(const char* failure, Context& ctx) {
+  ctx.handshakes.store_handover(/*is_complete=*/failure == nullptr, ctx);
   std::optional<ClientError> error;
   if (failure) error = ClientError{ErrorCode::kUnavailable, Outcome::kUnknown, failure, ""};
   respond(std::exchange(stop_, std::nullopt)->requester, std::move(error), ctx);

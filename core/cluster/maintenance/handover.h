@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 
@@ -30,9 +31,13 @@ class Handover {
   struct Stop {
     Requester requester;
     uint64_t deadline_us = 0;
-    VORDB_FIELDS(Stop, requester, deadline_us)
+    // The best values of these fields of ShardReport so far, summed over the shards.
+    std::map<NodeNumber, uint64_t> missing_dots = {};
+    uint64_t snapshot_bytes = 0;
+    VORDB_FIELDS(Stop, requester, deadline_us, missing_dots, snapshot_bytes)
   };
 
+  void extend_deadline(std::span<const ShardReport> reports, uint64_t now_us);
   void advance_stop(std::span<const ShardReport> reports, Context& ctx);
   void finish_stop(const char* failure, Context& ctx);
 

@@ -57,6 +57,7 @@ class CloneDetector {
   void set_service(ServiceLevel service) { service_ = service; }
   // Records this process as the last to serve. The caller must persist history().
   void mark_serving() { history_.mark_serving(); }
+  void set_handed_over(bool has_handed_over) { history_.has_handed_over = has_handed_over; }
 
   // The action that the caller must take.
   enum class Action { kNone, kServe, kRejectRequests, kMarkClone };

@@ -5,7 +5,7 @@
 //
 // Only processes that served requests are compared. A process that never served has made no Paxos
 // promises, and counting its boot number would misidentify a healthy disk as a clone.
-// Labels such as C24 refer to rules in docs/internals/membership.md.
+// Labels such as C24 refer to rules in docs/internals/membership.md, and H5 to homes.md.
 #pragma once
 
 #include <cstddef>
@@ -33,6 +33,7 @@ struct ProcessHistory {
   // The processes that served before it, oldest first. A clone that has served is still recognized,
   // because these lack the original's later processes or writes.
   std::vector<ProcessRecord> earlier_serving = {};
+  bool has_handed_over = false;  // `last_serving` has completed its handover (H5)
 
   // Records the current process as the last to serve.
   void mark_serving() {
@@ -41,8 +42,9 @@ struct ProcessHistory {
     if (earlier_serving.size() > kMaxEarlierProcesses)
       earlier_serving.erase(earlier_serving.begin());
     last_serving = current;
+    has_handed_over = false;
   }
-  VORDB_FIELDS(ProcessHistory, current, last_serving, earlier_serving)
+  VORDB_FIELDS(ProcessHistory, current, last_serving, earlier_serving, has_handed_over)
 };
 
 // Returns true if the disk with this history is at least as recent as the state in which a peer
