@@ -2,6 +2,7 @@
 // Labels such as C28 refer to rules in docs/internals/membership.md.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "core/api/features.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
+#include "core/base/tick.h"
 
 namespace vordb {
 
@@ -49,6 +51,8 @@ struct NodeOptions {
   static uint64_t hlc_tolerance_ms(uint64_t drift_ms) { return 2 * drift_ms + 1000; }
   // The interval between two heartbeats to each other member.
   uint64_t heartbeat_us() const { return ring_gossip_interval_ms * 1000 / 5; }
+  // A node that has not run for this long may have been suspected.
+  uint64_t pause_us() const { return 3 * std::max(heartbeat_us(), kTickMs * 1000); }
   VORDB_FIELDS(NodeOptions, node_id, address, site, zone, features, seed_nodes, initial_members,
                ring_size, column_families, shards, replication_n, default_write_quorum,
                default_read_quorum, default_ttl_seconds, write_quorum_timeout_ms,

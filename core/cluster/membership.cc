@@ -99,6 +99,7 @@ void Membership::step(LinkChanged link, Turn& turn) {
   Context ctx = context(turn);
   handshakes_.record_link(std::move(link));
   if (!node_.has_cluster() || liveness_.detector().started_us() == 0) return;
+  handshakes_.check_for_pause(ctx);
   liveness_.update_own_health(handshakes_.offline_members(ctx), ctx);
   liveness_.publish_suspects(ctx);
 }

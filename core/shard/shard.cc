@@ -33,9 +33,6 @@ namespace {
 // Telemetry tags for driver events. The tags for messages between actors start at kTagMessages.
 enum Tag : uint8_t { kTagRequest, kTagCommitted, kTagRead, kTagPeer, kTagTick, kTagMessages };
 
-// A shard that has not run for this many heartbeat intervals may have been suspected.
-constexpr uint64_t kPauseHeartbeats = 3;
-
 // Peers send data at their own pace, so a disk that falls behind must drop it to bound the node's
 // memory. Anti-entropy resends it. A burst that the disk absorbs quickly has a higher limit.
 bool pauses_replication(const DiskBacklog& backlog) {
@@ -77,9 +74,9 @@ struct Shard::Call final : LocalVnodes {
 
   // ---- actors
   coordinator::Turn coordinator_turn() {
-    return {checked_env(),          *s.configuration, *s.options,  s.cache,          s.outbox,
-            s.start_state.node,     s.peer_health,    s.service,   s.clock.is_ahead, *this,
-            s.backlog.is_stalled(), s.site,           &s.endpoints};
+    return {checked_env(),          *s.configuration, *s.options,   s.cache,          s.outbox,
+            s.start_state.node,     s.peer_health,    s.service,    s.clock.is_ahead, *this,
+            s.backlog.is_stalled(), s.site,           &s.endpoints, s.pause};
   }
   cluster::Turn membership_turn() { return {env, s.outbox}; }
   vnode::Turn vnode_turn() {
@@ -101,7 +98,7 @@ struct Shard::Call final : LocalVnodes {
             s.peer_health.suspected_nodes,
             s.peer_health.offline_nodes,
             s.is_stopping,
-            s.paused_after_us,
+            s.pause,
             s.peer_health.round_trips};
   }
 
@@ -513,9 +510,8 @@ void Shard::tick(Env& env) {
   Call call(s, env);
   env.telemetry.record_received(ActorKind::kCoordinator, kTagTick);
   s.backlog = env.disk.backlog();
-  const uint64_t now_us = s.last_tick_us = env.clock.monotonic_us();
-  const uint64_t pause_us = kPauseHeartbeats * std::max(s.options->heartbeat_us(), kTickMs * 1000);
-  if (now_us > std::exchange(s.paused_after_us, now_us + pause_us)) {
+  s.last_tick_us = env.clock.monotonic_us();
+  if (s.pause.record_tick(s.last_tick_us, s.options->pause_us())) {
     vnode::Turn vnodes = call.vnode_turn();
     s.vnodes.repeat_home_barriers(std::nullopt, vnodes);
   }
@@ -703,8 +699,8 @@ void Shard::Impl::add_to(Fingerprint& fingerprint) const {
   for_each_field(
       [&](std::string_view name, const auto& field) {
         const bool included =
-            name != "cache" && name != "ticks" && name != "paused_after_us" &&
-            name != "last_tick_us" && name != "last_report_tick" && name != "last_config_tick" &&
+            name != "cache" && name != "ticks" && name != "pause" && name != "last_tick_us" &&
+            name != "last_report_tick" && name != "last_config_tick" &&
             name != "last_converged_ms" && name != "commits" && name != "rejected_messages" &&
             (name != "configuration" || !membership);  // already covered by the membership actor
         if (included) add_fields(field, fingerprint);

@@ -52,8 +52,8 @@ struct Shard::Impl {
   ClockStatus clock;
   KeyCache cache;
   uint64_t ticks = 0;
-  uint64_t paused_after_us = UINT64_MAX;  // see vnode::Turn
-  uint64_t last_tick_us = 0;              // monotonic
+  PauseState pause;
+  uint64_t last_tick_us = 0;  // monotonic
   bool is_stopping = false;
   uint64_t last_config_tick = 0;   // the tick at which the configuration last changed
   uint64_t last_converged_ms = 0;  // wall time at which all vnodes were last seen in sync; 0: never
@@ -76,9 +76,9 @@ struct Shard::Impl {
 
   VORDB_FIELDS(Impl, index, options, start_state, configuration, site, membership, coordinator,
                vnodes, node_context, peer_health, backlog, endpoints, service, clock, cache, ticks,
-               paused_after_us, last_tick_us, is_stopping, last_config_tick, last_converged_ms,
-               last_report, last_report_tick, outbox, requests, queued_requests, next_outbox_index,
-               next_request, is_dispatching, has_membership_write, commits, rejected_messages)
+               pause, last_tick_us, is_stopping, last_config_tick, last_converged_ms, last_report,
+               last_report_tick, outbox, requests, queued_requests, next_outbox_index, next_request,
+               is_dispatching, has_membership_write, commits, rejected_messages)
 };
 
 }  // namespace vordb

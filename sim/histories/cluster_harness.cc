@@ -50,7 +50,7 @@ void ClusterHarness::change_cluster(size_t node, const ClusterChange& change) {
 
 void ClusterHarness::on_send(size_t from, std::optional<size_t> to, const Addressing& addressing,
                              const pb::PeerMessage& message) {
-  if (!to) return;
+  if (!to || to == paused_node) return;
   sent_messages.push_back({from, *to, message.SerializeAsString(), addressing.to});
   if (link_filter && link_filter(from, *to, message)) return;
   if (!drop_filter || !drop_filter(message)) in_flight_.push_back(sent_messages.back());
@@ -64,6 +64,7 @@ void ClusterHarness::on_violation(size_t node, std::string_view constraint) {
 void ClusterHarness::report_link(size_t node, size_t peer, bool is_open) {
   const LinkChanged link{address_of_node(peer), is_open, at(peer).peers.start_id};
   shard(node).on_message({{ActorKind::kMembership, 0, {}}, link}, env(node));
+  settle();
 }
 
 void ClusterHarness::drop_data_from(size_t node) {
@@ -106,7 +107,9 @@ void ClusterHarness::settle() {
 void ClusterHarness::run_for(uint64_t ms) {
   for (uint64_t passed = 0; passed < ms; passed += kTickMs) {
     advance(kTickMs);
-    for (size_t node = 0; node < nodes(); ++node) tick(node);
+    for (size_t node = 0; node < nodes(); ++node) {
+      if (node != paused_node) tick(node);
+    }
     settle();
   }
 }

@@ -51,10 +51,10 @@ class ClusterHarness : public TestCluster {
   // Like `drop_filter`, for a test that needs the sender and the receiver.
   std::function<bool(size_t from, size_t to, const pb::PeerMessage&)> link_filter;
 
+  // Notifies `node` of the state of its connection to `peer`.
+  void report_link(size_t node, size_t peer, bool is_open);
   // From now on, drops all data-carrying messages from this node.
   void drop_data_from(size_t node);
-  // Reports to `node` that its connection to `peer` has been closed or opened.
-  void report_link(size_t node, size_t peer, bool is_open);
   // Injects a message as if it had arrived from the network. Returns false if it addresses a shard
   // that the node does not have.
   bool inject(size_t node, const pb::PeerMessage& message) {
@@ -73,6 +73,8 @@ class ClusterHarness : public TestCluster {
   // ---- time
   // Shifts the wall clock of a node.
   void set_clock_error(size_t node, int64_t ms) { edit(node).clock_error_ms = ms; }
+  // The node that gets no ticks and no messages, as if its process were suspended.
+  std::optional<size_t> paused_node;
   // Delivers all messages and makes all batches durable, until the cluster is quiescent.
   void settle();
   // Ticks every shard for `ms` milliseconds and settles after each tick.

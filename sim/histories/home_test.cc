@@ -249,6 +249,51 @@ TEST_CASE_FIXTURE(Cluster, "H3: only READONLY reads use the nearest replica") {
   CHECK(run(b, "GET k") == "$1\r\n1\r\n");
 }
 
+TEST_CASE_FIXTURE(Cluster, "H4: a node that was paused reconnects before it falls back") {
+  size_t paused = c;
+  std::vector<size_t> lost_links = {a, b};
+  SUBCASE("its peers are silent") { lost_links = {}; }
+  SUBCASE("its connections are closed") {}
+  SUBCASE("it reaches another owner first") { lost_links = {a}; }
+  SUBCASE("it is the home") { paused = a, lost_links = {b, c}; }
+  harness.paused_node = paused;
+  harness.run_for(2'000);
+  CHECK(run(b, "SET k 1 NX") == "+OK\r\n");
+  harness.paused_node.reset();
+  const auto set_links = [&](bool is_open) {
+    harness.link_filter = [=](size_t from, size_t to, const pb::PeerMessage&) {
+      const bool is_lost =
+          lost_links.empty() || std::ranges::count(lost_links, from + to - paused) != 0;
+      return !is_open && is_lost && (from == paused || to == paused);
+    };
+    for (const size_t peer : lost_links) harness.report_link(paused, peer, is_open);
+  };
+  set_links(false);
+  harness.run_for(kTickMs);
+  const ClientId second = harness.submit(paused, redis_request("SET k 2 NX"));
+  harness.run_for(200);
+  CHECK(harness.shard(paused).stats(0).suspected_members.empty());
+  CHECK_FALSE(harness.reply(second));
+  set_links(true);
+  await(second);
+  CHECK(harness.reply(second)->value != "+OK\r\n");
+  CHECK(run(paused, "GET k") == "$1\r\n1\r\n");
+}
+
+TEST_CASE_FIXTURE(Cluster, "H4: an owner that was paused leaves fallbacks to one that was not") {
+  harness.paused_node = b;
+  harness.run_for(2'000);
+  CHECK(run(a, "SET k 1 NX") == "+OK\r\n");
+  harness.stop(a);
+  harness.run_for(2'000);
+  harness.paused_node.reset();
+  harness.drop_filter = [](const pb::PeerMessage& m) {
+    return m.has_announcement() || m.has_gossip();
+  };
+  harness.run_for(200);
+  CHECK(run(c, "SET k 2 NX") == kNull);
+}
+
 TEST_CASE_FIXTURE(Cluster, "H5: a stopping home stays until its successor has its writes") {
   harness.drop_data_from(a);
   CHECK(run(a, "SET k 1") == "+OK\r\n");

@@ -245,7 +245,9 @@ void Handshakes::on_durable(OpId op, Context& ctx) {
 void Handshakes::check_for_pause(Context& ctx) {
   const uint64_t now_us = ctx.now_us();
   ctx.liveness.start(now_us);
-  if (ctx.clone_detector.detect_pause(now_us, ctx.timeouts())) prober_.invalidate_nonces();
+  if (!ctx.clone_detector.detect_pause(now_us, ctx.timeouts())) return;
+  prober_.invalidate_nonces();
+  ctx.liveness.record_pause(now_us);
 }
 
 void Handshakes::run_clone_check(Context& ctx) {

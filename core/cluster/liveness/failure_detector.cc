@@ -21,7 +21,7 @@ void FailureDetector::reset(uint64_t now_us) {
 }
 
 bool FailureDetector::is_past_grace_period(uint64_t now_us, const Timeouts& timeouts) const {
-  return started_us_ != 0 && now_us > started_us_ + timeouts.unresponsive_us;
+  return started_us_ != 0 && now_us > std::max(started_us_, resumed_us_) + timeouts.unresponsive_us;
 }
 
 bool FailureDetector::try_begin_heartbeat_round(uint64_t now_us, const Timeouts& timeouts) {

@@ -41,10 +41,12 @@ class FailureDetector {
  public:
   // Records the node's start time. Later calls have no effect.
   void start(uint64_t now_us);
+  // Begins a new grace period, because the node has not been listening until now.
+  void record_pause(uint64_t now_us) { resumed_us_ = now_us; }
   // Forgets all peers after the node has become a new member.
   void reset(uint64_t now_us);
   uint64_t started_us() const { return started_us_; }
-  // Whether live members have had enough time to send a message since this node started.
+  // Whether live members have had enough time to send a message since this node started or resumed.
   bool is_past_grace_period(uint64_t now_us, const Timeouts& timeouts) const;
 
   // If heartbeats are due, schedules the next round and returns true. The caller then sends them.
@@ -124,8 +126,9 @@ class FailureDetector {
   std::map<NodeNumber, Peer> peers_;
   PeerHealth peer_health_;
   uint64_t started_us_ = 0;
+  uint64_t resumed_us_ = 0;  // the end of the last pause
   uint64_t next_heartbeat_us_ = 0;
-  VORDB_FIELDS(FailureDetector, peers_, peer_health_, started_us_, next_heartbeat_us_)
+  VORDB_FIELDS(FailureDetector, peers_, peer_health_, started_us_, resumed_us_, next_heartbeat_us_)
 };
 
 }  // namespace vordb::cluster

@@ -19,6 +19,7 @@ class Liveness {
  public:
   // Records the node's start time. Later calls have no effect.
   void start(uint64_t now_us) { detector_.start(now_us); }
+  void record_pause(uint64_t now_us) { detector_.record_pause(now_us); }
   // Forgets all peers after the node has become a new member.
   void reset(uint64_t now_us);
 

@@ -11,8 +11,6 @@ namespace vordb::cluster {
 
 namespace {
 
-// A process that has not run for this many heartbeat intervals is considered to have been paused.
-constexpr uint64_t kPauseIntervals = 3;
 // Requests are held for this long and then rejected, because other nodes may serve them sooner.
 constexpr uint64_t kHoldRequestsUs = 2'000'000;
 
@@ -28,7 +26,7 @@ bool conflicts_with(const CloneDetector::PeerReport& report, const ProcessHistor
 
 bool CloneDetector::detect_pause(uint64_t now_us, const Timeouts& timeouts) {
   const uint64_t before_us = std::exchange(last_run_us_, std::max<uint64_t>(now_us, 1));
-  if (before_us != 0 && now_us <= before_us + kPauseIntervals * timeouts.heartbeat_us) return false;
+  if (before_us != 0 && now_us <= before_us + timeouts.pause_us) return false;
   restart_wait(now_us);
   return true;
 }

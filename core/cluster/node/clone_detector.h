@@ -33,6 +33,7 @@ struct Timeouts {
   uint64_t heartbeat_us = 0;     // the interval between heartbeats
   uint64_t unresponsive_us = 0;  // without a message for this long, a member is unresponsive
   uint64_t wait_us = 0;          // after this longer time, nodes stop waiting for that member
+  uint64_t pause_us = 0;         // see NodeOptions::pause_us()
 };
 
 class CloneDetector {

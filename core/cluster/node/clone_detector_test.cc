@@ -7,7 +7,7 @@ namespace vordb::cluster::clone_detector_test {
 using Action = CloneDetector::Action;
 using Verdict = CloneDetector::Verdict;
 
-const Timeouts kLimits{.heartbeat_us = 10, .unresponsive_us = 50, .wait_us = 90};
+const Timeouts kLimits{.heartbeat_us = 10, .unresponsive_us = 50, .wait_us = 90, .pause_us = 30};
 const ProcessHistory kHistory{.current = {22, 4, 91}, .last_serving = {11, 3, 90}};
 constexpr uint64_t kHlcBoundMs = 1000;
 const CloneDetector::PeerReport kConflictingReport{

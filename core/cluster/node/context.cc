@@ -24,7 +24,8 @@ Timeouts Context::timeouts() const {
   const MembershipKnobs& knobs = env.knobs.membership;
   const uint64_t heartbeat_us = options().heartbeat_us();
   const uint64_t silence_us = knobs.max_missed_heartbeats * heartbeat_us;
-  return {heartbeat_us, silence_us, silence_us + knobs.start_wait_intervals * heartbeat_us};
+  return {heartbeat_us, silence_us, silence_us + knobs.start_wait_intervals * heartbeat_us,
+          options().pause_us()};
 }
 
 void Context::set_service(ServiceLevel service) {

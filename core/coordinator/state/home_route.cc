@@ -17,6 +17,9 @@ constexpr int kSuspectedOwnerPenalty = 8;
 NodeNumber HomeRoute::choose(const OwnerSets& sets, PlacementId placement, const Turn& turn) {
   const NodeNumber home = turn.configuration.home(placement, turn.site.id).node;
   executor_ = 0;
+  // After a pause of this node, the home is more likely to be disconnected than to have failed.
+  if (!turn.peers.is_available(home) && turn.pause.is_reconnecting(turn.env.clock.monotonic_us()))
+    return 0;
   int lowest = INT_MAX;
   for (const NodeNumber node : sets.nodes) {
     const OwnerMask bit = sets.bit(node) & sets.owners & sets.members & ~failed_ & ~late_;

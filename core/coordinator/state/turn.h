@@ -11,6 +11,7 @@
 #include "core/api/cached_read.h"
 #include "core/api/messages.h"
 #include "core/api/node_options.h"
+#include "core/api/pause_state.h"
 #include "core/api/service_level.h"
 #include "core/cluster/config/configuration.h"
 #include "core/env/coordinator_fault_points.h"
@@ -38,6 +39,7 @@ struct Turn {
   bool disk_stalled = false;  // the disk is stalled, so this node's vnodes reject requests
   LocalSite site = {};        // requests involve only the owners in this site (S2)
   const std::map<NodeNumber, MemberEndpoint>* endpoints = nullptr;  // of the other members
+  PauseState pause = {};
 };
 
 // Messages between the actors of one node carry node number 0, which stands for this node.

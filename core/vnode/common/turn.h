@@ -9,6 +9,7 @@
 
 #include "core/api/messages.h"
 #include "core/api/node_options.h"
+#include "core/api/pause_state.h"
 #include "core/api/peer_health.h"
 #include "core/base/ids.h"
 #include "core/base/tick.h"
@@ -41,8 +42,7 @@ struct Turn {
   std::span<const NodeNumber> suspected_peers = {};  // peers not expected to respond
   std::span<const NodeNumber> offline_peers = {};    // peers that would not receive a message
   bool is_stopping = false;                          // the process is about to exit
-  // At a later monotonic time, the shard has been paused since its last tick.
-  uint64_t paused_after_us = UINT64_MAX;
+  PauseState pause = {};
   std::span<const RoundTrip> round_trips = {};  // of the peers that are not in the local network
 
   bool is_available(NodeNumber peer) const {

@@ -38,7 +38,8 @@ std::optional<ClientError> HomeBarrier::check_home() {
   HomeState::Barrier& barrier = state_.barrier_;
   const uint64_t waited_us = turn.env.clock.monotonic_us() - barrier.began_us;
   if (waited_us < turn.env.knobs.vnode.home_wait_us) return home_not_ready();
-  if (lacks_only_unavailable_peers()) return std::nullopt;
+  if (lacks_only_unavailable_peers())
+    return is_reconnecting() ? std::optional(home_not_ready()) : std::nullopt;
   const uint64_t timeout_us =
       1000 * std::min(turn.options.write_quorum_timeout_ms, turn.options.read_quorum_timeout_ms);
   if (barrier.is_planned && waited_us < timeout_us / 2) return home_not_ready();
@@ -50,6 +51,8 @@ std::optional<ClientError> HomeBarrier::check_home() {
 std::optional<ClientError> HomeBarrier::check_fallback(HomeRole role,
                                                        uint64_t partition_version) const {
   if (partition_version != vnode.roles.partition_version) return home_not_ready();
+  // After a pause, the vnode has yet to learn which writes it has missed.
+  if (is_reconnecting()) return role == HomeRole::kFallback ? lacks_writes() : home_not_ready();
   if (role == HomeRole::kFallback && (is_stale_ || !has_full_copy())) return lacks_writes();
   return std::nullopt;
 }

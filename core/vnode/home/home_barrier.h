@@ -91,7 +91,8 @@ class HomeBarrier : Component {
 
  private:
   // Whether the shard has not run for so long that other nodes may have suspected it.
-  bool is_paused() const { return turn.env.clock.monotonic_us() > turn.paused_after_us; }
+  bool is_paused() const { return turn.pause.is_paused(turn.env.clock.monotonic_us()); }
+  bool is_reconnecting() const { return turn.pause.is_reconnecting(turn.env.clock.monotonic_us()); }
   bool is_home() const { return vnode.roles.home.node == vnode.self.node && vnode.roles.is_owner; }
   bool has_full_copy() const;
   bool is_covered(NodeNumber peer) const;
