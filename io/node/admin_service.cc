@@ -27,6 +27,7 @@ constexpr std::chrono::seconds kChangeTimeout{35};
 // How long a user change waits for confirmation from the members: three default heartbeat
 // intervals.
 constexpr uint64_t kConfirmationUs = 3'000'000;
+// How long a change of quorums waits while a member is unreachable.
 constexpr uint64_t kBucketUpdateUs = 30'000'000;
 constexpr uint64_t kReportTimeoutUs = 2'000'000;
 constexpr std::chrono::milliseconds kMemberPollInterval{50};
@@ -584,6 +585,7 @@ void AdminService::await_bucket_update(const BucketUpdate& update, uint64_t dead
   }
   if (!bucket->change)
     return await_members(configuration->epoch, steady_us() + kConfirmationUs, done);
+  if (first.stats().suspected_members.empty()) deadline_us = steady_us() + kBucketUpdateUs;
   if (steady_us() >= deadline_us) {
     return done({ClientError{
         ErrorCode::kUnavailable, Outcome::kUnknown,

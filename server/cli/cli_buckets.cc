@@ -113,8 +113,7 @@ int update_bucket(Cli& cli, const std::string& name, const Json& body) {
   std::string target = "/buckets/";
   for (const char byte : name) target += fmt::format("%{:02X}", uint8_t(byte));
   Json json;
-  const int status = cli_http_call(cli, "PATCH", target, body.dump(),
-                                   std::max(cli.timeout_ms, kChangeTimeoutMs), &json);
+  const int status = cli_http_call(cli, "PATCH", target, body.dump(), kTransferTimeoutMs, &json);
   return status == kCliOk ? print_ok(cli, json) : status;
 }
 

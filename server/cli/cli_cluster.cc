@@ -21,8 +21,6 @@
 namespace vordb::server {
 namespace {
 
-// `leave` blocks until all data has been handed off.
-constexpr int kLeaveTimeoutMs = 24 * 3600 * 1000;
 constexpr auto kWatchInterval = std::chrono::milliseconds(300);
 
 // Admin requests are JSON, which cannot carry other bytes.
@@ -411,7 +409,7 @@ void add_removal(CLI::App& app, Cli& cli, const std::string& name, const char* d
       if (arguments->accept_loss || kind == "force") body["accept_loss"] = true;
       return call_and_print(
           cli, "POST", "/admin/" + kind, body.dump(),
-          std::max(cli.timeout_ms, kind == "leave" ? kLeaveTimeoutMs : kChangeTimeoutMs),
+          std::max(cli.timeout_ms, kind == "leave" ? kTransferTimeoutMs : kChangeTimeoutMs),
           print_change);
     };
   });

@@ -116,6 +116,18 @@ TEST_CASE("S5: a site that leaves hands over the writes that only it has") {
   CHECK(c.present_keys(0) == kKeys);
 }
 
+TEST_CASE("S5: the leave of a site fails if the site is removed before its handoff") {
+  Sites c("aab");
+  c.drop_wan_data();
+  c.write_keys(2);
+  c.change_cluster(0, {.kind = Kind::kLeave, .site = "b"});
+  c.run_for(3'000);
+  c.destroy('b');
+  REQUIRE(c.change(1, {.kind = Kind::kRemove, .accept_loss = true, .site = "b"}) == "");
+  c.run_for(1'000);
+  CHECK(c.change_replies.at(0));
+}
+
 TEST_CASE("S5: the only complete site cannot leave") {
   Sites c("aa");
   c.write_keys(0);

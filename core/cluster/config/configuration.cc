@@ -639,6 +639,7 @@ void to_pb(const Configuration& from, pb::Configuration* to) {
     out->set_nonce(m.nonce);
     out->set_disk_id(m.disk_id);
     out->set_stopping(m.is_stopping);
+    out->set_lost(m.is_lost);
     out->mutable_features()->Assign(m.features.begin(), m.features.end());
   }
   to->set_last_node(from.last_node);
@@ -704,7 +705,7 @@ void members_from_pb(const pb::Configuration& from, Configuration* to) {
     to->members.push_back(Member{m.node(), m.node_id(), m.address(), m.zone(),
                                  MemberStatus(m.status()), m.admitted(), m.nonce(), m.disk_id(),
                                  Features(m.features().begin(), m.features().end()), m.stopping(),
-                                 m.site()});
+                                 m.site(), m.lost()});
   }
   to->enabled_features.assign(from.enabled_features().begin(), from.enabled_features().end());
 }

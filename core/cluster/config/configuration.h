@@ -85,9 +85,10 @@ struct Member {
   Features features;                // the features that its binary last reported
   bool is_stopping = false;         // it is shutting down, or has not recovered from that yet (H5)
   std::string site = kDefaultSite;  // never changes
+  bool is_lost = false;             // it was removed before it had handed off all its data
   bool operator==(const Member&) const = default;
   VORDB_FIELDS(Member, node, node_id, address, zone, status, admission_epoch, nonce, disk_id,
-               features, is_stopping, site)
+               features, is_stopping, site, is_lost)
 };
 
 // The owners (replicas) of one partition in one site. A bucket with n replicas is stored on the

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
 #include "core/cluster/consensus/change_errors.h"
 
@@ -11,7 +12,9 @@ namespace vordb::cluster {
 namespace {
 
 constexpr uint64_t kOperatorTimeoutUs = 25'000'000;
-constexpr uint64_t kLeaveTimeoutUs = 20 * kOperatorTimeoutUs;
+// How long a leave request waits without a majority.
+constexpr uint64_t kLeaveStallUs = 60'000'000;
+constexpr size_t kMaxPendingLeaves = 64;
 
 // How long a change may wait to be chosen.
 uint64_t change_timeout_us(Requester::Kind requester) {
@@ -26,6 +29,30 @@ uint64_t change_timeout_us(Requester::Kind requester) {
       break;
   }
   return 12'000'000;
+}
+
+std::vector<NodeNumber> leavers_of(const ConfigOperation& operation, const Configuration& current) {
+  if (operation.kind == ConfigOperation::Kind::kLeave) return {operation.node};
+  if (operation.kind != ConfigOperation::Kind::kLeaveSite) return {};
+  return current.site_members(current.site_named(operation.site));
+}
+
+// Requires that none of the members is still leaving.
+std::optional<ClientError> leave_error(const std::vector<NodeNumber>& leavers,
+                                       const Configuration& current) {
+  for (const Member& m : current.members) {
+    if (!contains(leavers, m.node) || (m.status == MemberStatus::kRemoved && !m.is_lost)) continue;
+    if (!m.is_lost)
+      return ClientError{ErrorCode::kConflict, Outcome::kRejected,
+                         "a forced recovery has cancelled the leave of " + m.node_id,
+                         "repeat the command"};
+    return ClientError{ErrorCode::kConflict, Outcome::kUnknown,
+                       absl::StrCat(m.node_id,
+                                    " was removed before it had handed off its data, so the writes "
+                                    "that only it had are lost"),
+                       "if its disk still exists, see docs/operations/sites.md to export them"};
+  }
+  return std::nullopt;
 }
 
 template <typename Waiting>
@@ -56,6 +83,7 @@ ChangeEffects ChangeQueue::advance(const Configuration& current, uint64_t now_us
     queue_.pop_front();
     return effects;
   }
+  first.leavers = leavers_of(first.operation, current);
   absl::StatusOr<Configuration> next = apply(first.operation, current);
   if (!next.ok()) {
     finish_first(next.status(), current.epoch, now_us, effects);
@@ -84,7 +112,7 @@ void ChangeQueue::finish_first(const absl::Status& status, uint64_t epoch, uint6
   if (kind == ConfigOperation::Kind::kLeaveForRebuild) effects.rebuild_approved = status.ok();
   const bool already_applied =
       kind != ConfigOperation::Kind::kCreateBucket && absl::IsAlreadyExists(status);
-  DecidedChange decided{change.requester, std::nullopt, epoch, 0};
+  DecidedChange decided{change.requester, std::nullopt, epoch};
   if (!status.ok() && !already_applied) {
     if (change.requester.kind == Requester::Kind::kInternal) effects.internal_status = status;
     decided.rejection = to_client_error(status, kind);
@@ -92,10 +120,7 @@ void ChangeQueue::finish_first(const absl::Status& status, uint64_t epoch, uint6
   if (change.requester.kind == Requester::Kind::kJoiner)
     return effects.responses.push_back({change.requester, decided.rejection});
   const bool by_operator = change.requester.kind == Requester::Kind::kOperator;
-  if (kind == ConfigOperation::Kind::kLeave && by_operator && !decided.rejection)
-    decided.leaving_node = change.operation.node;
-  if (kind == ConfigOperation::Kind::kLeaveSite && !decided.rejection)
-    decided.leaving_site = change.operation.site;
+  if (by_operator && !decided.rejection) decided.leavers = change.leavers;
   decided_changes_.push_back(std::move(decided));
   respond_to_decided(now_us, effects);
 }
@@ -116,12 +141,18 @@ void ChangeQueue::respond_to_decided(uint64_t now_us, ChangeEffects& effects) {
   const uint64_t epoch = min_shard_epoch();
   for (const DecidedChange& decided : decided_changes_) {
     if (decided.epoch > epoch) continue;
-    if (decided.leaving_node != 0 || !decided.leaving_site.empty()) {
-      pending_leaves_.push_back({decided.leaving_node, decided.requester, now_us + kLeaveTimeoutUs,
-                                 decided.leaving_site});
-    } else {
+    if (decided.leavers.empty()) {
       effects.responses.push_back({decided.requester, decided.rejection});
+      continue;
     }
+    pending_leaves_.push_back({decided.leavers, decided.requester, now_us + kLeaveStallUs});
+    if (pending_leaves_.size() <= kMaxPendingLeaves) continue;
+    effects.responses.push_back(
+        {pending_leaves_.front().requester,
+         ClientError{ErrorCode::kUnavailable, Outcome::kUnknown,
+                     "the leave continues, but too many later requests wait for one",
+                     "follow it with `vordb-cli cluster handoff --watch`"}});
+    pending_leaves_.erase(pending_leaves_.begin());
   }
   std::erase_if(decided_changes_,
                 [&](const DecidedChange& decided) { return decided.epoch <= epoch; });
@@ -141,6 +172,10 @@ ChangeEffects ChangeQueue::expire(uint64_t now_us) {
   }
   std::erase_if(pending_leaves_, is_expired);
   return effects;
+}
+
+void ChangeQueue::extend_leaves(uint64_t now_us) {
+  for (PendingLeave& leave : pending_leaves_) leave.deadline_us = now_us + kLeaveStallUs;
 }
 
 ChangeEffects ChangeQueue::reject_queued(const ClientError& error) {
@@ -164,12 +199,12 @@ ChangeEffects ChangeQueue::finish_leaves(const Configuration& current) {
   if (min_shard_epoch() < current.epoch) return effects;
   const auto has_left = [&](const PendingLeave& leave) {
     return std::none_of(current.members.begin(), current.members.end(), [&](const Member& m) {
-      return m.site == leave.site ? m.status == MemberStatus::kLeaving
-                                  : m.node == leave.node && m.status != MemberStatus::kRemoved;
+      return contains(leave.leavers, m.node) && m.status == MemberStatus::kLeaving;
     });
   };
   for (const PendingLeave& leave : pending_leaves_) {
-    if (has_left(leave)) effects.responses.push_back({leave.requester, std::nullopt});
+    if (has_left(leave))
+      effects.responses.push_back({leave.requester, leave_error(leave.leavers, current)});
   }
   std::erase_if(pending_leaves_, has_left);
   return effects;

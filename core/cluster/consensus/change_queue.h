@@ -69,6 +69,9 @@ class ChangeQueue {
   // Fails the requests that are past their deadline. The outcome of a change that was already
   // proposed is unknown, because it may still be chosen.
   ChangeEffects expire(uint64_t now_us);
+  // Moves the deadline of the leave requests, whose handoff may take any time. Call it while a
+  // majority is reachable.
+  void extend_leaves(uint64_t now_us);
   // Rejects all changes that have not been decided.
   ChangeEffects reject_queued(const ClientError& error);
   // Fails all requests after the node has rejoined as a new member.
@@ -76,8 +79,8 @@ class ChangeQueue {
 
   // Whether an operator is waiting for a member to finish leaving.
   bool has_pending_leaves() const { return !pending_leaves_.empty(); }
-  // Completes the leave requests of members that `current` has removed. A majority of the acceptors
-  // must have stored `current`.
+  // Completes the leave requests of members that `current` has removed, with an error if they have
+  // not handed off their data. A majority of the acceptors must have stored `current`.
   ChangeEffects finish_leaves(const Configuration& current);
   ChangeEffects reject_leaves(const ClientError& error);
 
@@ -94,24 +97,23 @@ class ChangeQueue {
     ConfigOperation operation;
     Requester requester;
     uint64_t deadline_us = 0;
-    uint64_t proposed_epoch = 0;  // first epoch that it was proposed for; 0: none
-    VORDB_FIELDS(Change, operation, requester, deadline_us, proposed_epoch)
+    uint64_t proposed_epoch = 0;           // first epoch that it was proposed for; 0: none
+    std::vector<NodeNumber> leavers = {};  // the members whose leave an operator waits for
+    VORDB_FIELDS(Change, operation, requester, deadline_us, proposed_epoch, leavers)
   };
   // A change that has been applied or rejected, and whose response has not been sent yet.
   struct DecidedChange {
     Requester requester;
     std::optional<ClientError> rejection;
-    uint64_t epoch = 0;             // all shards must use it before the response is sent
-    NodeNumber leaving_node = 0;    // member that starts leaving; 0: none
-    std::string leaving_site = {};  // likewise, for all members of a site
-    VORDB_FIELDS(DecidedChange, requester, rejection, epoch, leaving_node, leaving_site)
+    uint64_t epoch = 0;  // all shards must use it before the response is sent
+    std::vector<NodeNumber> leavers = {};
+    VORDB_FIELDS(DecidedChange, requester, rejection, epoch, leavers)
   };
   struct PendingLeave {
-    NodeNumber node = 0;
+    std::vector<NodeNumber> leavers;
     Requester requester;
     uint64_t deadline_us = 0;
-    std::string site = {};  // set instead of `node` if a whole site leaves
-    VORDB_FIELDS(PendingLeave, node, requester, deadline_us, site)
+    VORDB_FIELDS(PendingLeave, leavers, requester, deadline_us)
   };
 
   void finish_first(const absl::Status& status, uint64_t epoch, uint64_t now_us,

@@ -166,6 +166,7 @@ void ConfigLog::tick(Context& ctx) {
     paxos_->tick({now_us, ctx.env.random.next(), ctx.env.knobs.membership}, effects);
     apply(std::move(effects), ctx);
   }
+  if (queue_.has_pending_leaves() && ctx.liveness.has_majority(ctx)) queue_.extend_leaves(now_us);
   apply(queue_.expire(now_us), ctx);
 }
 

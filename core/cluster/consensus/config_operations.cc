@@ -435,7 +435,8 @@ void remove_member(Configuration& next, NodeNumber node) {
   VORDB_ASSERT(next.is_member(node), "the member is unknown or already removed");
   find(next, node)->status = MemberStatus::kRemoved;
   next.removed_epoch = next.epoch;
-  if (has_role_in_ring(next, node)) ++next.lost_members;
+  find(next, node)->is_lost = has_role_in_ring(next, node);
+  next.lost_members += next.member(node)->is_lost;
   stop_draining(next, node);
 }
 

@@ -316,4 +316,18 @@ TEST_CASE("membership: churn with random crashes never forks and always settles"
   }
 }
 
+TEST_CASE("membership: a leave waits for a long handoff, and fails if the node is removed first") {
+  MembershipHarness harness(1);
+  grow_to(harness, 4);
+  for (const auto& node : harness.nodes) node->can_catch_up = false;
+  const uint64_t leave = harness.submit_change(0, ClusterChange::Kind::kLeave, "n4");
+  harness.run_ms(70'000);
+  REQUIRE_FALSE(harness.has_response(leave));
+  harness.crash(3);
+  harness.submit_change(1, ClusterChange::Kind::kRemove, "n4", true);
+  REQUIRE(harness.run_until(10'000, [&] { return harness.has_response(leave); }));
+  REQUIRE(harness.responses[leave]);
+  CHECK(harness.responses[leave]->message.starts_with("n4 was removed before"));
+}
+
 }  // namespace membership_test
