@@ -448,6 +448,7 @@ struct ShardReport {
 
   // A quorum change is pending, and every vnode has the writes that preceded it (C40).
   bool has_passed_barrier = false;
+  std::map<NodeNumber, uint64_t> lags_ms = {};  // behind the members of other sites, unless 0
 
   // ---- for the placements that have a Redis database (H5)
   bool is_stopping = false;      // the shard has received NodeStopping
@@ -463,9 +464,9 @@ struct ShardReport {
 
   bool operator==(const ShardReport&) const = default;
   VORDB_FIELDS(ShardReport, shard, shards, epoch, is_paused, caught_up_vnodes, drained_partitions,
-               complete_placements, has_data, has_corruption, has_passed_barrier, is_stopping,
-               awaits_handover, is_catching_up, missing_dots, snapshot_bytes, home_moves,
-               written_databases)
+               complete_placements, has_data, has_corruption, has_passed_barrier, lags_ms,
+               is_stopping, awaits_handover, is_catching_up, missing_dots, snapshot_bytes,
+               home_moves, written_databases)
 };
 
 using Message =

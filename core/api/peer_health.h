@@ -29,6 +29,25 @@ inline uint64_t round_trip_us(std::span<const RoundTrip> round_trips, NodeNumber
   return 0;
 }
 
+// This node's monotonic clock minus that of a member, modulo 2^64. It includes the time that a
+// message takes without queueing.
+struct ClockOffset {
+  NodeNumber node = 0;
+  uint64_t offset_us = 0;
+  bool operator==(const ClockOffset&) const = default;
+  VORDB_FIELDS(ClockOffset, node, offset_us)
+};
+
+// Returns how long a message that `node` sent at its time `sent_us` was queued; 0 if unknown.
+inline uint64_t queueing_delay_us(std::span<const ClockOffset> offsets, NodeNumber node,
+                                  uint64_t sent_us, uint64_t now_us) {
+  for (const ClockOffset& known : offsets) {
+    if (known.node == node && sent_us != 0)
+      return uint64_t(std::max<int64_t>(int64_t(now_us - sent_us - known.offset_us), 0));
+  }
+  return 0;
+}
+
 // Membership -> every shard. All lists are sorted.
 struct PeerHealth {
   using Link = std::pair<NodeNumber, NodeNumber>;  // the lower number first
@@ -50,7 +69,8 @@ struct PeerHealth {
   std::vector<NodeNumber> other_zone_nodes;
   // The members whose round trip is much longer than that of a local network.
   std::vector<RoundTrip> round_trips;
-  uint64_t site_round_trip_us = 0;  // the longest of these within this node's site
+  uint64_t site_round_trip_us = 0;         // the longest of these within this node's site
+  std::vector<ClockOffset> clock_offsets;  // of the members of other sites
 
   bool is_suspected(NodeNumber node) const {
     return std::binary_search(suspected_nodes.begin(), suspected_nodes.end(), node);
@@ -68,7 +88,7 @@ struct PeerHealth {
 
   bool operator==(const PeerHealth&) const = default;
   VORDB_FIELDS(PeerHealth, suspected_nodes, blocked_nodes, offline_nodes, slow_nodes, broken_links,
-               other_zone_nodes, round_trips, site_round_trip_us)
+               other_zone_nodes, round_trips, site_round_trip_us, clock_offsets)
 };
 
 }  // namespace vordb

@@ -121,6 +121,17 @@ void Membership::step(ShardReport report, Turn& turn) {
   Context ctx = context(turn);
   join_.receive_shard_report(report, ctx);
   maintenance_.receive_shard_report(std::move(report));
+  if (ctx.service() == ServiceLevel::kNormal && !join_.attempt()) record_lags(ctx);
+}
+
+void Membership::record_lags(Context& ctx) {
+  std::map<NodeNumber, uint64_t> lags_ms;
+  for (const ShardReport& report : maintenance_.shard_reports()) {
+    if (report.epoch == 0) return;  // the shard has not reported yet
+    for (const auto& [node, lag_ms] : report.lags_ms)
+      lags_ms[node] = std::max(lags_ms[node], lag_ms);
+  }
+  handshakes_.record_lags(lags_ms, ctx);
 }
 
 // ---- Messages from other nodes

@@ -123,6 +123,7 @@ class Membership {
   // The steps that involve several features.
   void receive_handshake(const pb::PeerMessage& message, Context& ctx);
   void send_heartbeats(Context& ctx);
+  void record_lags(Context& ctx);
   void begin_serving(Context& ctx);
   void become_member(bool defers_to_peer_clocks, Context& ctx);
 

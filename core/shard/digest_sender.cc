@@ -75,8 +75,10 @@ void DigestSender::send(VnodeTable& vnodes, uint16_t shard, NodeNumber self, vno
     message.set_from_node(self);
     message.set_cluster(turn.configuration.cluster_hash());
     message.set_epoch(turn.configuration.epoch);
-    if (try_begin_send(to, message, draft.is_converged, turn))
-      turn.env.network.send(to.first, message);
+    if (!try_begin_send(to, message, draft.is_converged, turn)) continue;
+    if (turn.configuration.site_of(to.first) != turn.configuration.site_of(self))
+      message.mutable_digest()->set_sent_us(turn.env.clock.monotonic_us());
+    turn.env.network.send(to.first, message);
   }
 }
 
@@ -101,6 +103,8 @@ void dispatch_digest(const pb::PeerMessage& message, VnodeTable& vnodes, uint32_
   vnode::VnodeHeartbeat item;
   item.hlc = Hlc{digest.hlc()};
   item.requested_stable_time = Hlc{digest.requested_stable_hlc()};
+  item.delay_us = queueing_delay_us(turn.clock_offsets, message.from_node(), digest.sent_us(),
+                                    turn.env.clock.monotonic_us());
   uint64_t partition = digest.first();
   for (int i = 0; i < digest.contents_size(); ++i) {
     if (partition >= ring_size) return;

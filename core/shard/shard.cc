@@ -99,7 +99,8 @@ struct Shard::Call final : LocalVnodes {
             s.peer_health.offline_nodes,
             s.is_stopping,
             s.pause,
-            s.peer_health.round_trips};
+            s.peer_health.round_trips,
+            s.peer_health.clock_offsets};
   }
 
   void update_peers() {
@@ -404,6 +405,7 @@ struct Shard::Call final : LocalVnodes {
     out.has_corruption = env.disk.has_corruption();
     s.vnodes.add_to(out, *s.configuration);
     out.has_passed_barrier &= !has_no_vnodes(s.service);
+    out.lags_ms = s.remote_lags_ms(env.clock.wall_ms());
     add_homes(s.vnodes, vnode_turn(), out);
     if (env.buggify(ShardFaultPoint::kDelayShardReport)) return;
     const bool due = s.ticks >= s.last_report_tick + env.knobs.shard.report_ticks ||
@@ -671,9 +673,8 @@ ShardStats Shard::stats(uint64_t now_ms) const {
   // Must follow the assignment of suspected_members, which it reads.
   s.vnodes.add_to(stats, *s.configuration, {now_ms, s.last_tick_us},
                   (s.ticks - s.last_config_tick) * kTickMs);
-  if (!s.site.is_only_site)
-    s.vnodes.add_hidden_lag(stats, s.start_state, {now_ms, s.last_tick_us},
-                            s.options->sync_interval_ms);
+  for (const auto& [node, lag_ms] : s.remote_lags_ms(now_ms))
+    stats.peers[node].lag_ms = std::max(stats.peers[node].lag_ms, lag_ms);
   // The stable time stands still while the shard is idle, which is not lag.
   if (s.last_converged_ms != 0 && s.last_converged_ms <= now_ms)
     stats.stable_lag_ms = std::min(stats.stable_lag_ms, now_ms - s.last_converged_ms);

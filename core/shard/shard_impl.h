@@ -31,6 +31,10 @@ struct Shard::Impl {
   bool is_local(PlacementId id) const {
     return id.n > 0 && id.partition < options->ring_size && shard_of(id) == index;
   }
+  std::map<NodeNumber, uint64_t> remote_lags_ms(uint64_t now_ms) const {
+    if (site.is_only_site) return {};
+    return vnodes.remote_lags_ms(start_state, {now_ms, last_tick_us}, options->sync_interval_ms);
+  }
   // Returns why the sender or addressing of a message is invalid for vnodes and the coordinator, or
   // nullopt if it is valid. Membership messages are not subject to this check.
   std::optional<ReceiverState> rejection_reason(const Addressing& addressing,

@@ -311,10 +311,12 @@ void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) c
   }
 }
 
-void VnodeSet::add_hidden_lag(ShardStats& stats, const StartupState& start_state,
-                              const Instant& now, uint64_t sync_interval_ms) const {
+std::map<NodeNumber, uint64_t> VnodeSet::remote_lags_ms(const StartupState& start_state,
+                                                        const Instant& now,
+                                                        uint64_t sync_interval_ms) const {
+  std::map<NodeNumber, uint64_t> lags_ms;
   const auto raise = [&](NodeNumber peer, uint64_t lag_ms) {
-    stats.peers[peer].lag_ms = std::max(stats.peers[peer].lag_ms, lag_ms);
+    if (lag_ms != 0) lags_ms[peer] = std::max(lags_ms[peer], lag_ms);
   };
   // The previous process ended at about the bound on its timestamps.
   const uint64_t stopped_ms = start_state.hlc_upper_bound.ms();
@@ -327,14 +329,18 @@ void VnodeSet::add_hidden_lag(ShardStats& stats, const StartupState& start_state
     for (const NodeNumber peer : vnode.roles().all_owners) {
       if (contains(vnode.roles().owners, peer)) continue;
       last_arrivals_us[peer] = std::max(last_arrivals_us[peer], peers.last_arrival_us(peer));
-      if (was_stored && at_start.is_member(peer) && !peers.has_ever_covered(peer))
-        raise(peer, now.wall_ms - std::min(now.wall_ms, stopped_ms));
+      raise(peer, peers.lag_us(peer, now.monotonic_us) / 1000);
+      if (!was_stored || !at_start.is_member(peer) || peers.has_ever_covered(peer)) continue;
+      const cluster::AcceptedProcess* stored = start_state.peer_processes.find(peer);
+      const uint64_t synced_ms = stored && stored->synced_ms != 0 ? stored->synced_ms : stopped_ms;
+      raise(peer, now.wall_ms - std::min(now.wall_ms, synced_ms));
     }
   });
   for (const auto& [peer, last_us] : last_arrivals_us) {
     if (last_us != 0 && vnode::is_silent(last_us, now.monotonic_us, sync_interval_ms))
       raise(peer, (now.monotonic_us - last_us) / 1000);
   }
+  return lags_ms;
 }
 
 void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, const Instant& now,

@@ -78,10 +78,11 @@ class VnodeSet {
   // its peers is reported as `initial_lag_ms`.
   void add_to(ShardStats& stats, const Configuration& configuration, const Instant& now,
               uint64_t initial_lag_ms) const;
-  // Adds the lag behind other sites that announcements do not show: a congested link drops them,
-  // and a restart forgets which ones were covered.
-  void add_hidden_lag(ShardStats& stats, const StartupState& start_state, const Instant& now,
-                      uint64_t sync_interval_ms) const;
+  // Returns the lag behind the members of other sites, in ms, where it is not 0. It includes the
+  // lag that announcements do not show: a congested link drops them, and a restart forgets which
+  // ones were covered.
+  std::map<NodeNumber, uint64_t> remote_lags_ms(const StartupState& start_state, const Instant& now,
+                                                uint64_t sync_interval_ms) const;
 
   // Shard-wide state that vnodes access through vnode::Turn.
   std::vector<PlacementId> unflushed_vnodes;  // the vnodes that have changes for flush()

@@ -1,7 +1,9 @@
 // The failures that the rules in docs/internals/sites.md prevent.
 #include <doctest/doctest.h>
 
+#include <deque>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/cluster/config/configuration.h"
@@ -204,11 +206,41 @@ TEST_CASE("S10: lag is reported while only membership messages arrive, and not w
   CHECK(lag_ms() >= 20'000);
 }
 
+TEST_CASE("S10: the lag includes the time that the data spends in a buffer") {
+  Sites c("ab");
+  c.set_clock_error(0, 2'000);
+  std::deque<std::pair<uint64_t, pb::PeerMessage>> buffer;
+  uint64_t delay_ms = 0;
+  c.link_filter = [&](size_t from, size_t, const pb::PeerMessage& m) {
+    if (from == 0 && !m.has_cluster_message()) buffer.emplace_back(c.now_ms(), m);
+    return from == 0 && !m.has_cluster_message();
+  };
+  const auto run_ticks = [&](int ticks, uint64_t growth_ms) {
+    for (int tick = 0; tick < ticks; ++tick, delay_ms += growth_ms) {
+      if (tick % 10 == 0) c.write_keys(0);
+      c.run_for(kTickMs);
+      for (; !buffer.empty() && buffer.front().first + delay_ms <= c.now_ms(); buffer.pop_front())
+        c.inject(1, buffer.front().second);
+    }
+    return c.shard(1).stats(c.now_ms()).peers[1].lag_ms;
+  };
+  CHECK(run_ticks(20, 0) == 0);
+  const uint64_t lag_ms = run_ticks(160, kTickMs / 2);
+  CHECK((lag_ms >= 3'900 && lag_ms < 5'000));
+  ClientRequest list = make_request(Operation::kListKeys, "", "__default_lww__");
+  list.all_replicas = true;
+  CHECK(c.run(1, list).missing_replicas == std::vector<std::string>{"n1"});
+  delay_ms = 0;
+  CHECK(run_ticks(20, 0) == 0);
+}
+
 TEST_CASE("S10: the lag of a restarted node includes the time for which it was down") {
   Sites c("ab");
-  c.stop(1);
+  SUBCASE("it was down") { c.stop(1); }
+  SUBCASE("it already lagged") { c.drop_wan_data(); }
   c.write_keys(0);
   c.run_for(60'000);
+  if (c.is_up(1)) c.write_keys(1);
   c.drop_wan_data();
   REQUIRE(c.restart(1).ok());
   for (int second = 0; second < 5; ++second) {

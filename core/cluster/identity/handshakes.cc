@@ -77,6 +77,11 @@ void Handshakes::record_startup(NodeNumber from, const pb::Heartbeat& heartbeat)
   }
 }
 
+void Handshakes::record_lags(const std::map<NodeNumber, uint64_t>& lags_ms, Context& ctx) {
+  if (!ctx.node.is_writing() && peer_processes_.record_lags(lags_ms, ctx.env.clock.wall_ms()))
+    store_process_history(WriteKind::kOther, ctx);
+}
+
 // A link without a record counts as open, so forgetting them only delays the detection of a crash.
 void Handshakes::record_link(LinkChanged link) {
   if (links_.size() == kMaxLinks) links_.clear();

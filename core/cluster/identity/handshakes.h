@@ -44,6 +44,9 @@ class Handshakes {
   // Persists the fact that the member's process is serving when a heartbeat first shows it.
   void record_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Context& ctx);
 
+  // Persists the lag behind each member, which a restart would otherwise hide.
+  void record_lags(const std::map<NodeNumber, uint64_t>& lags_ms, Context& ctx);
+
   void record_link(LinkChanged link);
   // The members that would not receive a request, in ascending order (PeerHealth::offline_nodes).
   std::vector<NodeNumber> offline_members(const Context& ctx) const;

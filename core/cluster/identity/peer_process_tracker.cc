@@ -10,9 +10,9 @@ namespace vordb::cluster {
 
 PeerProcessTracker::PeerProcessTracker(const pb::StartsRecord& record) {
   for (const pb::KnownStart& known : record.members()) {
-    accepted_processes_[known.node()] = {known.start_id(), known.address(),
-                                         from_pb(known.last_serving()), known.serving_address(),
-                                         false};
+    accepted_processes_[known.node()] = {
+        known.start_id(),        known.address(), from_pb(known.last_serving()),
+        known.serving_address(), false,           known.synced_ms()};
   }
 }
 
@@ -24,6 +24,7 @@ void PeerProcessTracker::add_to(pb::StartsRecord& record) const {
     known->set_address(start.address);
     to_pb(start.last_serving, known->mutable_last_serving());
     known->set_serving_address(start.serving_address);
+    known->set_synced_ms(start.synced_ms);
   }
 }
 
@@ -90,6 +91,23 @@ bool PeerProcessTracker::record_clone(NodeNumber node, uint64_t start_id) {
   accepted.address = accepted.serving_address;
   accepted.has_ended = true;
   return true;
+}
+
+bool PeerProcessTracker::record_lags(const std::map<NodeNumber, uint64_t>& lags_ms,
+                                     uint64_t wall_ms) {
+  constexpr uint64_t kPrecisionMs = 5000;
+  bool has_changed = false;
+  for (auto& [node, accepted] : accepted_processes_) {
+    const auto lag = lags_ms.find(node);
+    const bool is_behind = lag != lags_ms.end() && lag->second >= kPrecisionMs;
+    const uint64_t synced_ms = is_behind ? wall_ms - std::min(wall_ms, lag->second) : 0;
+    if (std::max(synced_ms, accepted.synced_ms) - std::min(synced_ms, accepted.synced_ms) <
+        kPrecisionMs)
+      continue;
+    accepted.synced_ms = synced_ms;
+    has_changed = true;
+  }
+  return has_changed;
 }
 
 void put_process_history(const ProcessHistory& history, const PeerProcessTracker& peer_processes,

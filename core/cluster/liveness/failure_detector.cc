@@ -108,6 +108,18 @@ const HealthReport& FailureDetector::health_of(NodeNumber node) const {
   return peer == peers_.end() ? kUnknown : peer->second.health;
 }
 
+// Queueing only raises a sample, so a lower one is always better. Small changes are ignored,
+// because each one is sent to all shards.
+void FailureDetector::record_clock_offset(NodeNumber node, uint64_t start_id, uint64_t offset_us,
+                                          bool is_prompt) {
+  constexpr int64_t kToleranceUs = 100'000;
+  Peer& peer = peers_[node];
+  const auto change_us = int64_t(offset_us - peer.clock_offset_us);
+  if (std::exchange(peer.clock_start_id, start_id) != start_id || change_us < -kToleranceUs ||
+      (is_prompt && change_us > kToleranceUs))
+    peer.clock_offset_us = offset_us;
+}
+
 bool FailureDetector::update_suspects(const Configuration& current, NodeNumber self,
                                       const HealthReport& own, bool is_starting) {
   PeerHealth health;
@@ -129,6 +141,8 @@ bool FailureDetector::update_suspects(const Configuration& current, NodeNumber s
     const bool is_in_site = m.site == current.member(self)->site;
     if (is_in_site && m.zone != current.member(self)->zone)
       health.other_zone_nodes.push_back(m.node);
+    if (peers_[m.node].clock_start_id != 0)
+      health.clock_offsets.push_back({m.node, peers_[m.node].clock_offset_us});
     if (const uint64_t time_us = peers_[m.node].round_trip.estimate_us(); time_us != 0) {
       health.round_trips.push_back({m.node, time_us});
       if (is_in_site) health.site_round_trip_us = std::max(health.site_round_trip_us, time_us);

@@ -102,6 +102,9 @@ class FailureDetector {
   void record_round_trip(NodeNumber node, uint64_t time_us) {
     peers_[node].round_trip.record(time_us);
   }
+  // Records the offset of the process's clock according to one heartbeat (see ClockOffset).
+  // `is_prompt` means that the heartbeat is known not to have been queued for long.
+  void record_clock_offset(NodeNumber node, uint64_t start_id, uint64_t offset_us, bool is_prompt);
   // Recomputes peer_health() from the members' last reports and this node's `own`. Returns true if
   // it has changed. `is_starting` means that the reports may refer to this node's previous process.
   bool update_suspects(const Configuration& current, NodeNumber self, const HealthReport& own,
@@ -119,8 +122,10 @@ class FailureDetector {
     uint64_t rejected_process_us = 0;  // last handshake from a rejected process
     HealthReport health;
     RoundTripFilter round_trip;
+    uint64_t clock_start_id = 0;  // the process to which `clock_offset_us` applies; 0: none
+    uint64_t clock_offset_us = 0;
     VORDB_FIELDS(Peer, epoch, last_message_us, last_update_us, rejected_process_us, health,
-                 round_trip)
+                 round_trip, clock_start_id, clock_offset_us)
   };
 
   std::map<NodeNumber, Peer> peers_;

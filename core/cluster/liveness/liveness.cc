@@ -19,6 +19,8 @@ constexpr uint64_t kSlowDiskDivisor = 4;
 // A slow disk gets little traffic, so a moment without a backlog does not show that it has
 // recovered.
 constexpr uint64_t kSlowDiskPenaltyUs = 30'000'000;
+// A heartbeat with a longer round trip may have been queued.
+constexpr uint64_t kPromptRoundTripUs = 1'000'000;
 
 pb::ClusterMessage config_request() {
   pb::ClusterMessage body;
@@ -50,8 +52,13 @@ void Liveness::record_message(NodeNumber from, uint64_t epoch, bool is_verified,
 
 void Liveness::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Context& ctx) {
   ctx.clock_check.record_heartbeat(from, heartbeat, ctx);
-  if (heartbeat.echo_us() != 0 && heartbeat.echo_us() <= ctx.now_us())
-    detector_.record_round_trip(from, ctx.now_us() - heartbeat.echo_us());
+  const uint64_t now_us = ctx.now_us();
+  const bool has_echo = heartbeat.echo_us() != 0 && heartbeat.echo_us() <= now_us;
+  if (has_echo) detector_.record_round_trip(from, now_us - heartbeat.echo_us());
+  if (ctx.config().member(from)->site != ctx.options().site) {
+    detector_.record_clock_offset(from, heartbeat.start_id(), now_us - heartbeat.sent_us(),
+                                  has_echo && now_us - heartbeat.echo_us() < kPromptRoundTripUs);
+  }
   detector_.record_health(
       from, {.disk_stalled = heartbeat.disk_stalled(),
              .is_slow = heartbeat.slow(),

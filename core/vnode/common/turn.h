@@ -44,6 +44,7 @@ struct Turn {
   bool is_stopping = false;                          // the process is about to exit
   PauseState pause = {};
   std::span<const RoundTrip> round_trips = {};  // of the peers that are not in the local network
+  std::span<const ClockOffset> clock_offsets = {};  // of the peers in other sites
 
   bool is_available(NodeNumber peer) const {
     return !contains(suspected_peers, peer) && !contains(offline_peers, peer);

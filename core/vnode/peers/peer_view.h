@@ -59,6 +59,7 @@ struct VnodeHeartbeat {
   Hlc stable_time;
   // The stable time that the owner's garbage collection or scrub is waiting for; 0 if none.
   Hlc requested_stable_time;
+  uint64_t delay_us = 0;  // set by the receiver: how long the message was queued
 };
 
 // Hashes an announcement, excluding its timestamps and epoch. Never returns 0.

@@ -6,6 +6,17 @@
 
 namespace vordb::vnode {
 
+namespace {
+
+constexpr uint64_t kMinLagUs = 1'000'000;
+
+}  // namespace
+
+void PeerViewTable::Arrivals::record(uint64_t now_us, uint64_t delay_us) {
+  latest_us = now_us - std::min(delay_us, now_us);
+  is_delayed = delay_us >= kMinLagUs;
+}
+
 const PeerView* PeerViewTable::find(NodeNumber node) const {
   const auto it = views_.find(node);
   return it == views_.end() ? nullptr : &it->second.latest;
@@ -23,10 +34,11 @@ const PeerView* PeerViewTable::find_covered(NodeNumber node) const {
 }
 
 uint64_t PeerViewTable::lag_us(NodeNumber node, uint64_t now_us) const {
-  constexpr uint64_t kMinLagUs = 1'000'000;
   const auto it = views_.find(node);
-  if (it == views_.end() || !it->second.is_lagging) return 0;
+  if (it == views_.end()) return 0;
   const Arrivals& arrivals = it->second.arrivals;
+  if (!it->second.is_lagging)
+    return arrivals.is_delayed ? now_us - std::min(now_us, arrivals.latest_us) : 0;
   return now_us < arrivals.lagging_since_us + kMinLagUs
              ? 0
              : now_us - std::min(now_us, arrivals.covered_us != 0 ? arrivals.covered_us
@@ -44,7 +56,7 @@ uint64_t PeerViewTable::last_arrival_us(NodeNumber node) const {
 }
 
 bool PeerViewTable::update(const PeerView& view, const crdt::VnodeClock& durable_clock,
-                           uint64_t now_us) {
+                           uint64_t now_us, uint64_t delay_us) {
   Peer& peer = views_[view.replica.node];
   if (peer.latest.replica == view.replica && view.hlc < peer.latest.hlc) return false;
   const bool is_lagging = !durable_clock.covers(view.clock);
@@ -59,13 +71,13 @@ bool PeerViewTable::update(const PeerView& view, const crdt::VnodeClock& durable
     peer.arrivals.awaited_us = peer.arrivals.latest_us;
   }
   if (!peer.is_lagging) {
-    peer.arrivals.lagging_since_us = now_us;
+    peer.arrivals.lagging_since_us = now_us - std::min(delay_us, now_us);
     peer.arrivals.covered_us = peer.arrivals.latest_us;
   }
   lagging_count_ = lagging_count_ + is_lagging - peer.is_lagging;
   peer.is_lagging = is_lagging;
   peer.latest = view;
-  peer.arrivals.latest_us = now_us;
+  peer.arrivals.record(now_us, delay_us);
   return true;
 }
 
@@ -85,8 +97,8 @@ void PeerViewTable::update_coverage(const crdt::VnodeClock& durable_clock) {
 }
 
 void PeerViewTable::update_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch,
-                                 uint64_t now_us) {
-  views_.at(node).arrivals.latest_us = now_us;
+                                 uint64_t now_us, uint64_t delay_us) {
+  views_.at(node).arrivals.record(now_us, delay_us);
   PeerView& known = views_.at(node).latest;
   known.hlc = std::max(known.hlc, hlc);
   known.stable_time = std::max(known.stable_time, stable);

@@ -38,8 +38,10 @@ class PeerViewTable {
   const PeerView* find(NodeNumber node) const;
   // Stores an announcement. Returns false and ignores it if it was reordered, that is, if the same
   // replica has already announced a higher timestamp.
-  // `durable_clock` is this vnode's, and `now_us` is the monotonic time.
-  bool update(const PeerView& view, const crdt::VnodeClock& durable_clock, uint64_t now_us);
+  // `durable_clock` is this vnode's, and `now_us` is the monotonic time. `delay_us` is the time for
+  // which the announcement was queued.
+  bool update(const PeerView& view, const crdt::VnodeClock& durable_clock, uint64_t now_us,
+              uint64_t delay_us = 0);
   // Records which announcements the durable clock now covers. Call whenever it has grown.
   void record_durable(const crdt::VnodeClock& durable_clock) {
     if (lagging_count_ != 0) update_coverage(durable_clock);
@@ -47,15 +49,17 @@ class PeerViewTable {
   // Whether the durable clock does not cover the latest announcement of some peer.
   bool is_lagging() const { return lagging_count_ != 0; }
   // The age of the peer's latest covered announcement. Returns 0 unless later ones have been
-  // uncovered for a second, since mutations in flight are no lag.
+  // queued or uncovered for a second, since mutations in flight are no lag.
   uint64_t lag_us(NodeNumber node, uint64_t now_us) const;
   // Whether any announcement of the peer has been covered since this vnode started.
   bool has_ever_covered(NodeNumber node) const;
-  // When the latest announcement or heartbeat of the peer arrived; 0 if none has.
+  // When the latest announcement or heartbeat of the peer would have arrived without queueing; 0 if
+  // there is none.
   uint64_t last_arrival_us(NodeNumber node) const;
   // Raises the timestamps and epoch of the stored announcement of `node`, which must exist.
   // `stable` is the time up to which that owner has merged all mutations.
-  void update_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch, uint64_t now_us);
+  void update_times(NodeNumber node, Hlc hlc, Hlc stable, uint64_t epoch, uint64_t now_us,
+                    uint64_t delay_us = 0);
   // Forgets all other nodes.
   void retain_peers(const std::vector<NodeNumber>& nodes);
 
@@ -88,15 +92,18 @@ class PeerViewTable {
   bool operator==(const PeerViewTable&) const = default;
 
  private:
-  // The times at which announcements arrived. They only measure lag, so state hashes exclude them.
+  // The times at which announcements would have arrived without queueing. They only measure lag, so
+  // state hashes exclude them.
   struct Arrivals {
     uint64_t latest_us = 0;
     uint64_t awaited_us = 0;
     uint64_t covered_us = 0;  // 0: no announcement has been covered yet
     uint64_t lagging_since_us = 0;
+    bool is_delayed = false;  // the latest one was queued for long enough to count as lag
+    void record(uint64_t now_us, uint64_t delay_us);
     void add_to(Fingerprint&) const {}
     bool operator==(const Arrivals&) const = default;
-    VORDB_FIELDS(Arrivals, latest_us, awaited_us, covered_us, lagging_since_us)
+    VORDB_FIELDS(Arrivals, latest_us, awaited_us, covered_us, lagging_since_us, is_delayed)
   };
   struct Peer {
     PeerView latest;

@@ -28,6 +28,7 @@ void Announcer::announce(std::span<const NodeNumber> to, bool request_reply,
   announcement->set_complete(view.is_complete);
   announcement->set_wants_reply(request_reply);
   announcement->set_catch_up(request_catch_up);
+  if (vnode.roles.has_remote_peers()) announcement->set_sent_us(turn.env.clock.monotonic_us());
   announcement->set_merging(
       !vnode.tasks.are_key_tasks_idle() ||
       vnode.uncommitted.any_group([](const CommitGroup& group) { return !group.dots.empty(); }));
@@ -119,7 +120,10 @@ std::optional<Announcer::PeerUpdate> Announcer::receive(const pb::PeerMessage& m
     if (previous && view.clock.highest_of(replica.id) > previous->clock.highest_of(replica.id))
       update.active_replicas.push_back(replica.id);
   }
-  if (!vnode.peers.update(view, vnode.durable.clock, turn.env.clock.monotonic_us()))
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  if (!vnode.peers.update(
+          view, vnode.durable.clock, now_us,
+          queueing_delay_us(turn.clock_offsets, from.node, announcement.sent_us(), now_us)))
     return std::nullopt;
   return update;
 }
@@ -137,7 +141,7 @@ bool Announcer::try_apply_heartbeat(NodeNumber from, const VnodeHeartbeat& heart
   }
   if (is_retired(peer->replica, vnode.status.fence, turn.configuration)) return false;
   vnode.peers.update_times(from, heartbeat.hlc, heartbeat.stable_time, epoch,
-                           turn.env.clock.monotonic_us());
+                           turn.env.clock.monotonic_us(), heartbeat.delay_us);
   return true;
 }
 
