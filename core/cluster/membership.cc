@@ -132,6 +132,7 @@ void Membership::record_lags(Context& ctx) {
       lags_ms[node] = std::max(lags_ms[node], lag_ms);
   }
   handshakes_.record_lags(lags_ms, ctx);
+  liveness_.set_lags(std::move(lags_ms));
 }
 
 // ---- Messages from other nodes

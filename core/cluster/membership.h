@@ -81,6 +81,8 @@ class Membership {
   }
   // The highest configuration epoch that `node` has reported; 0: none.
   uint64_t epoch_of(NodeNumber node) const { return liveness_.detector().epoch_of(node); }
+  // How far `node` is behind this node, according to its last heartbeat.
+  uint64_t lag_ms_of(NodeNumber node) const { return liveness_.detector().health_of(node).lag_ms; }
 
   // The time since the last message from `node`, as of the monotonic time `now_us`.
   uint64_t silence_us(NodeNumber node, uint64_t now_us) const {

@@ -664,6 +664,7 @@ ShardStats Shard::stats(uint64_t now_ms) const {
       if (m.status == MemberStatus::kRemoved || m.node == s.start_state.node) continue;
       PeerStats& peer = stats.peers[m.node];
       peer.epoch = epoch;
+      peer.reverse_lag_ms = (*s.membership)->lag_ms_of(m.node);
       peer.silence_ms = (*s.membership)->silence_us(m.node, s.last_tick_us) / 1000;
       peer.round_trip_us = round_trip_us(s.peer_health.round_trips, m.node);
       // The peer read its clock about half a round trip before the reading arrived.

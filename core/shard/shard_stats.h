@@ -23,8 +23,9 @@ struct PeerStats {
   uint64_t epoch = 0;  // the peer's configuration epoch, or 0 if unknown; shard 0 only
   // The slowest vnode has all mutations that the peer had this long ago (S10); 0: it keeps up.
   uint64_t lag_ms = 0;
-  uint64_t silence_ms = 0;     // the time since the peer's last message; shard 0 only
-  uint64_t round_trip_us = 0;  // 0 within a local network; shard 0 only
+  uint64_t reverse_lag_ms = 0;  // the peer's lag behind this node; shard 0 only
+  uint64_t silence_ms = 0;      // the time since the peer's last message; shard 0 only
+  uint64_t round_trip_us = 0;   // 0 within a local network; shard 0 only
 };
 
 // A snapshot taken on the shard's thread. Counters are cumulative since the process started.

@@ -21,6 +21,7 @@ std::vector<SiteLag> site_lags(const Configuration& configuration, NodeNumber se
       if (!lag.is_reachable || seen->second.round_trip_us < lag.round_trip_us)
         lag.round_trip_us = seen->second.round_trip_us;
       lag.is_reachable = true;
+      lag.reverse_lag_ms = std::max(lag.reverse_lag_ms, seen->second.reverse_lag_ms);
       if (const auto peer = peers.find(node); peer != peers.end())
         lag.lag_ms = std::max(lag.lag_ms, peer->second.lag_ms);
     }
@@ -29,6 +30,17 @@ std::vector<SiteLag> site_lags(const Configuration& configuration, NodeNumber se
     lags.push_back(std::move(lag));
   }
   return lags;
+}
+
+const SiteLag* find_excessive_lag(const std::vector<SiteLag>& lags, uint64_t max_lag_ms) {
+  const auto is_ahead = [&](const SiteLag& other) {
+    return other.is_reachable && other.lag_ms > max_lag_ms;
+  };
+  const auto ahead = size_t(std::ranges::count_if(lags, is_ahead));
+  // Of two sites that are behind each other, neither is the better one.
+  const bool is_excessive =
+      lags.size() == 1 ? ahead == 1 && lags[0].reverse_lag_ms <= max_lag_ms : ahead >= 2;
+  return is_excessive ? &*std::ranges::find_if(lags, is_ahead) : nullptr;
 }
 
 }  // namespace vordb

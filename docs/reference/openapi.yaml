@@ -375,7 +375,7 @@ paths:
       parameters:
         - name: max_lag_seconds
           in: query
-          description: Also fail if the node is further behind a reachable site.
+          description: Also fail if the node is further behind two reachable sites, or behind the only other site while that site keeps up.
           schema: { type: integer, minimum: 0 }
         - name: draining_status
           in: query

@@ -113,14 +113,13 @@ HttpResponse readiness_response(const NodeStatus& status, uint64_t max_lag_ms,
                                            {"alone", status.is_isolated},
                                            {"reason", status.reason}});
   }
-  // An unreachable site does not count, because every site must keep serving on its own.
-  for (const SiteLag& other : status.other_sites) {
-    if (!status.is_serving || !other.is_reachable || other.lag_ms <= max_lag_ms) continue;
+  const SiteLag* other = find_excessive_lag(status.other_sites, max_lag_ms);
+  if (status.is_serving && other) {
     return json_response(503, {{"ready", false},
                                {"status", "lagging"},
                                {"alone", false},
-                               {"reason", "this node is " + std::to_string(other.lag_ms / 1000) +
-                                              " s behind site " + other.site}});
+                               {"reason", "this node is " + std::to_string(other->lag_ms / 1000) +
+                                              " s behind site " + other->site}});
   }
   OrderedJson body = {
       {"ready", status.is_serving}, {"status", status.state}, {"alone", status.is_isolated}};

@@ -131,6 +131,21 @@ TEST_CASE("http reply: bucket, readiness and admin responses") {
   CHECK(not_ready.body ==
         R"({"ready":false,"status":"starting","alone":false,"reason":"waiting for n2"})");
   CHECK(readiness_response({.is_serving = true}).status == 200);
+}
+
+TEST_CASE("http reply: one slow site does not make all other sites unready") {
+  const auto status_with = [](std::vector<SiteLag> others) {
+    NodeStatus status;
+    status.other_sites = std::move(others);
+    return readiness_response(status, /*max_lag_ms=*/1000).status;
+  };
+  const SiteLag current{"a", true, 0}, ahead{"b", true, 9000}, away{"c", false, 9000};
+  CHECK(status_with({current, ahead}) == 200);
+  CHECK(status_with({away, ahead}) == 200);
+  CHECK(status_with({ahead, ahead}) == 503);
+  CHECK(status_with({ahead}) == 503);
+  CHECK(status_with(
+            {{.site = "b", .is_reachable = true, .lag_ms = 9000, .reverse_lag_ms = 9000}}) == 200);
   const HttpResponse rejected =
       to_http(AdminOutcome{ClientError{ErrorCode::kNotEmpty, Outcome::kRejected, "", ""}}, "");
   CHECK(rejected.status == 409);

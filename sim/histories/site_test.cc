@@ -226,6 +226,7 @@ TEST_CASE("S10: the lag includes the time that the data spends in a buffer") {
   };
   CHECK(run_ticks(20, 0) == 0);
   const uint64_t lag_ms = run_ticks(160, kTickMs / 2);
+  CHECK(c.shard(0).stats(c.now_ms()).peers[2].reverse_lag_ms > 3'000);
   CHECK((lag_ms >= 3'900 && lag_ms < 5'000));
   ClientRequest list = make_request(Operation::kListKeys, "", "__default_lww__");
   list.all_replicas = true;

@@ -67,6 +67,7 @@ void Liveness::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat
              .is_stopping = heartbeat.stopping(),
              .offline_nodes = {heartbeat.offline().begin(), heartbeat.offline().end()},
              .epoch_in_use = heartbeat.epoch_in_use(),
+             .lag_ms = heartbeat.lag_ms(),
              .is_known = true});
   if (heartbeat.wants_reply() && !has_no_vnodes(ctx.service())) send_heartbeat(from, ctx);
 }
@@ -112,6 +113,7 @@ pb::Heartbeat Liveness::make_heartbeat(NodeNumber to, const Context& ctx) const 
   heartbeat.set_stopping(ctx.node.is_stopping());
   heartbeat.mutable_offline()->Assign(health_.offline_nodes.begin(), health_.offline_nodes.end());
   heartbeat.set_epoch_in_use(ctx.node.epoch_in_use());
+  if (const auto lag = lags_ms_.find(to); lag != lags_ms_.end()) heartbeat.set_lag_ms(lag->second);
   return heartbeat;
 }
 

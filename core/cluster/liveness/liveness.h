@@ -6,6 +6,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <utility>
 #include <vector>
 
 #include "core/base/fields.h"
@@ -54,6 +56,8 @@ class Liveness {
   void update_own_health(std::vector<NodeNumber> offline_nodes, Context& ctx);
   // The health that this node reports in its heartbeats.
   const HealthReport& own_health() const { return health_; }
+  // Sets the lag behind the members of other sites, which the heartbeats report to them.
+  void set_lags(std::map<NodeNumber, uint64_t> lags_ms) { lags_ms_ = std::move(lags_ms); }
   // Sends the health of the other members to the shards if it has changed.
   void publish_suspects(Context& ctx);
 
@@ -74,7 +78,8 @@ class Liveness {
   FailureDetector detector_;
   HealthReport health_;
   uint64_t slow_until_us_ = 0;  // this node reports itself as slow until this time
-  VORDB_FIELDS(Liveness, detector_, health_, slow_until_us_)
+  std::map<NodeNumber, uint64_t> lags_ms_;
+  VORDB_FIELDS(Liveness, detector_, health_, slow_until_us_, lags_ms_)
 };
 
 }  // namespace vordb::cluster
