@@ -1257,6 +1257,7 @@ components:
         zone: { type: string }
         state: { type: string, description: "A NodeState, unreachable or other_cluster." }
         partitions: { type: integer }
+        voter: { type: boolean }
         clock_offset_ms: { type: integer, format: int64 }
         version: { type: string }
         uptime_ms: { type: integer, format: int64 }
@@ -1283,6 +1284,7 @@ components:
         partitions: { type: integer }
         connected: { type: boolean }
         encrypted: { type: boolean }
+        voter: { type: boolean }
         node: { type: integer }
         incarnation: { type: integer, format: int64 }
         features: { type: array, items: { type: string } }

@@ -120,7 +120,8 @@ class HealthEvaluator {
         available_.insert(member.node);
       if (is_available(member.node) && !(seen.report && is_disk_full(*seen.report)))
         writable_.insert(member.node);
-      health_.members.push_back({member, owned[member.node], seen});
+      health_.members.push_back({member, owned[member.node], seen,
+                                 contains(cluster::acceptors(configuration_), member.node)});
     }
     std::ranges::stable_sort(health_.members, {},
                              [](const MemberHealth& m) { return m.member.site; });

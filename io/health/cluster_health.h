@@ -58,6 +58,7 @@ struct MemberHealth {
   Member member;
   uint32_t partitions = 0;
   MemberObservation observation;
+  bool is_voter = false;  // it votes on configuration changes
 };
 
 struct PartitionHealth {

@@ -20,7 +20,8 @@ OrderedJson member_json(const MemberHealth& health) {
                       {"site", health.member.site},
                       {"zone", health.member.zone},
                       {"state", seen.report ? seen.report->state() : state_without_report},
-                      {"partitions", health.partitions}};
+                      {"partitions", health.partitions},
+                      {"voter", health.is_voter}};
   if (seen.is_reachable() && seen.clock_offset_ms) json["clock_offset_ms"] = *seen.clock_offset_ms;
   if (!seen.report) return json;
   json["version"] = seen.report->version();
@@ -140,7 +141,8 @@ HttpResponse to_http(const MembersInfo& info) {
                     {"encrypted", member.is_encrypted},
                     {"node", member.node},
                     {"incarnation", member.incarnation},
-                    {"features", member.features}});
+                    {"features", member.features},
+                    {"voter", member.is_voter}});
   }
   return json_response(200, {{"members", std::move(list)},
                              {"plain_links", info.plaintext_peer_connections},

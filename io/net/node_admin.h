@@ -64,6 +64,7 @@ struct MemberInfo {
   // Identifies the member's data directory. It changes when a node rejoins with an empty one.
   uint64_t incarnation = 0;
   uint32_t partitions_owned = 0;
+  bool is_voter = false;              // it votes on configuration changes
   bool is_connected = false;          // this node is connected to the member and hears it, or is it
   bool is_encrypted = false;          // that connection uses TLS
   std::vector<std::string> features;  // message and storage formats that its binary supports

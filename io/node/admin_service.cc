@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_join.h"
 #include "core/base/host_port.h"
+#include "core/cluster/config/acceptors.h"
 #include "core/cluster/config/bucket_updates.h"
 #include "core/cluster/config/partition_moves.h"
 #include "core/cluster/consensus/config_operations.h"
@@ -417,6 +418,7 @@ ClusterHealth AdminService::build_health(const std::vector<ShardSample>& samples
 void AdminService::members(AdminCallback<MembersInfo> done) {
   collector_->gather([this, done = std::move(done)](const std::vector<ShardSample>& samples) {
     const Configuration& configuration = *shards_.front()->configuration();
+    const std::vector<NodeNumber> voters = cluster::acceptors(configuration);
     MembersInfo all;
     all.plaintext_peer_connections = peers_.shared().counters.plaintext_connections;
     for (const ShardSample& sample : samples) {
@@ -432,6 +434,7 @@ void AdminService::members(AdminCallback<MembersInfo> done) {
       info.zone = member.zone;
       info.status = to_string(member.status);
       info.node = member.node;
+      info.is_voter = contains_node(voters, member.node);
       info.incarnation = member.admission_epoch;
       info.partitions_owned = partitions_of(configuration, member.node);
       const bool is_self = member.node_id == options_.node_id;

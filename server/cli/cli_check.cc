@@ -38,8 +38,8 @@ std::string scaled(const Json& member, const char* field, double unit, const cha
 }
 
 void print_member_table(Cli& cli, const Json& members) {
-  TextTable table(
-      {"node", "state", ">uptime", ">lag", ">clock", ">free disk", ">certificate", "version"});
+  TextTable table({"node", "state", ">uptime", ">lag", ">clock", ">free disk", ">certificate",
+                   "version", "voter"});
   for (const Json& member : members) {
     table.add({member.at("node_id").get<std::string>(), member.at("state").get<std::string>(),
                scaled(member, "uptime_ms", 3'600'000, "{:.2f} h"),
@@ -47,7 +47,7 @@ void print_member_table(Cli& cli, const Json& members) {
                scaled(member, "clock_offset_ms", 1, "{:+.0f} ms"),
                scaled(member, "disk_free_bytes", 1 << 30, "{:.1f} GiB"),
                scaled(member, "certificate_expires_seconds", 86400, "{:.0f} days"),
-               member.value("version", "-")});
+               member.value("version", "-"), member.value("voter", false) ? "yes" : "no"});
   }
   if (!table.empty()) cli.out << '\n' << table.to_string();
 }

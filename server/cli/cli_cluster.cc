@@ -105,14 +105,15 @@ int call_and_print(Cli& cli, const std::string& method, const std::string& targe
 }
 
 void print_members(Cli& cli, const Json& response) {
-  TextTable table(
-      {"node", "address", "status", "site", "zone", ">partitions", "connected", "encrypted"});
+  TextTable table({"node", "address", "status", "site", "zone", ">partitions", "connected",
+                   "encrypted", "voter"});
   for (const Json& member : response.value("members", Json::array())) {
     table.add({member.value("node_id", ""), member.value("address", ""), member.value("status", ""),
                member.value("site", ""), member.value("zone", ""),
                std::to_string(member.value("partitions", 0)),
                member.value("connected", false) ? "yes" : "no",
-               member.value("encrypted", false) ? "yes" : "no"});
+               member.value("encrypted", false) ? "yes" : "no",
+               member.value("voter", false) ? "yes" : "no"});
   }
   cli.out << table.to_string();
   if (!response.contains("plain_links")) return;

@@ -12,7 +12,7 @@ std::vector<NodeNumber> acceptors(const Configuration& configuration) {
   for (const Member& m : configuration.members) {
     if (m.status == MemberStatus::kJoining || m.status == MemberStatus::kRemoved) continue;
     nodes.push_back(m.node);
-    if (!latest || m.admission_epoch > latest->admission_epoch) latest = &m;
+    if (!latest || m.admission_epoch >= latest->admission_epoch) latest = &m;
   }
   if (nodes.size() % 2 == 0 && latest) std::erase(nodes, latest->node);
   return nodes;

@@ -6,6 +6,8 @@
 #include <string>
 #include <utility>
 
+#include "core/cluster/config/acceptors.h"
+
 namespace vordb::cluster::change_queue_test {
 namespace {
 
@@ -61,6 +63,10 @@ struct Queue {
   Configuration current = two_members();
   ChangeQueue changes{2, current.epoch};
 };
+
+TEST_CASE("changes: of two initial members, the first one decides") {
+  CHECK(acceptors(two_members()) == std::vector<NodeNumber>{1});
+}
 
 TEST_CASE("changes: a client gets its response once every shard uses the result") {
   Queue queue;
