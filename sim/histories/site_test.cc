@@ -38,6 +38,15 @@ TEST_CASE("S1: a node leaves only once the other sites have its writes") {
   CHECK(c.present_keys(3) == kKeys);
 }
 
+TEST_CASE("S1: a node without a site does not join named sites") {
+  Sites c("a");
+  c.options.site = kDefaultSite;
+  c.add_node();
+  c.run_for(5'000);
+  CHECK(c.configuration(0).members.size() == 1);
+  CHECK(c.shard(1).stats(0).joining_reason.find("has no site") != std::string::npos);
+}
+
 TEST_CASE("S2: quorums count within a site, and one that is too small rejects at once") {
   Sites c("aaab");
   c.create_bucket({"strict", BucketType::kLww, 0, 3, 2, 2});

@@ -93,6 +93,15 @@ Result admit(const Joiner& joiner, const Configuration& current) {
         absl::StrCat("the member ", joiner.node_id, " belongs to site ", previous->site, ", not ",
                      joiner.site, "; correct the site setting, or first remove that member"));
   }
+  // A forgotten setting would create a site, which copies all data.
+  const auto is_in_default_site = [&](const Member& m) {
+    return m.site == kDefaultSite && (current.is_member(m.node) || m.node_id == joiner.node_id);
+  };
+  if (joiner.site == kDefaultSite && std::ranges::none_of(current.members, is_in_default_site)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("this node has no site, but all members have one; set site to one of ",
+                     absl::StrJoin(current.sites, ", "), ", or to the name of a new site"));
+  }
   // An existing member may move to the address of another one that has yet to report its own move.
   if (!previous) {
     if (absl::Status free = check_address_is_free(joiner.address, current); !free.ok()) return free;

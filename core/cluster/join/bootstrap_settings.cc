@@ -25,7 +25,8 @@ std::string bootstrap_settings(const NodeOptions& options) {
                       "\nreplication_n = ", int(options.replication_n),
                       "\ndefault_write_quorum = ", int(options.default_write_quorum),
                       "\ndefault_read_quorum = ", int(options.default_read_quorum),
-                      "\ndefault_ttl_seconds = ", options.default_ttl_seconds);
+                      "\ndefault_ttl_seconds = ", options.default_ttl_seconds,
+                      options.site == kDefaultSite ? "\nno site" : "\na site");
 }
 
 std::string settings_difference(const std::string& name, const std::string& settings,
