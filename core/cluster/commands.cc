@@ -279,6 +279,10 @@ void execute_command(const ClusterChange& change, Context& ctx) {
                      : change.kind == Kind::kRemove ? ConfigOperation::Kind::kRemove
                                                     : ConfigOperation::Kind::kReplace;
     operation.node = subjects_of(change, ctx)->front();
+    if (change.kind == Kind::kReplace &&
+        has_replacement(ctx.config(), *ctx.config().member(operation.node),
+                        ctx.liveness.detector().epoch_of(operation.node)))
+      operation.kind = ConfigOperation::Kind::kRemove;
   } else {
     VORDB_ASSERT(change.kind == Kind::kLeave || change.kind == Kind::kRemove,
                  "the command does not apply to a site");

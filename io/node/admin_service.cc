@@ -515,7 +515,7 @@ void AdminService::repair_status(AdminCallback<RepairInfo> done) {
 void AdminService::preview_change(PlanRequest request, AdminCallback<PlanInfo> done) {
   with_configuration([this, request = std::move(request),
                       done = std::move(done)](const Configuration& configuration) {
-    done(plan_change(configuration, request, shards_.front()->stats().unresponsive_members));
+    done(plan_change(configuration, request, shards_.front()->stats()));
   });
 }
 
@@ -628,10 +628,10 @@ void AdminService::submit_change(ClusterChange change, AdminCallback<AdminOutcom
   pending.done = std::move(done);
   if (change.kind == ClusterChange::Kind::kLeave || change.kind == ClusterChange::Kind::kRemove ||
       change.kind == ClusterChange::Kind::kReplace || change.kind == ClusterChange::Kind::kForce)
-    pending.warnings =
-        plan_change(*shards_.front()->configuration(),
-                    {change.kind, change.node, "", change.site, change.survivors}, {})
-            .warnings;
+    pending.warnings = plan_change(*shards_.front()->configuration(),
+                                   {change.kind, change.node, "", change.site, change.survivors},
+                                   shards_.front()->stats())
+                           .warnings;
   if (change.kind != ClusterChange::Kind::kLeave && change.kind != ClusterChange::Kind::kStop) {
     pending.timeout_timer = std::make_unique<boost::asio::steady_timer>(shards_.front()->loop());
     pending.timeout_timer->expires_after(kChangeTimeout);

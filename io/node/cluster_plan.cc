@@ -50,7 +50,7 @@ std::string subject_name(const PlanRequest& request) {
 }
 
 absl::StatusOr<cluster::Plan> make_plan(const Configuration& configuration,
-                                        const PlanRequest& request) {
+                                        const PlanRequest& request, const ShardStats& stats) {
   using cluster::PlannedChange;
   if (request.change == Kind::kForce) {
     const std::vector<NodeNumber> survivors = named_members(configuration, request);
@@ -58,10 +58,15 @@ absl::StatusOr<cluster::Plan> make_plan(const Configuration& configuration,
     return cluster::effects_of_change(
         configuration, cluster::force_members(configuration, survivors, configuration.cluster_id));
   }
-  const PlannedChange change = request.change == Kind::kJoin      ? PlannedChange::kJoin
-                               : request.change == Kind::kLeave   ? PlannedChange::kLeave
-                               : request.change == Kind::kReplace ? PlannedChange::kReplace
-                                                                  : PlannedChange::kRemove;
+  const Member* member = cluster::member_by_id(configuration, request.node_id);
+  const auto seen = stats.peers.find(member ? member->node : 0);
+  const bool has_replacement = member && seen != stats.peers.end() &&
+                               cluster::has_replacement(configuration, *member, seen->second.epoch);
+  const PlannedChange change = request.change == Kind::kJoin    ? PlannedChange::kJoin
+                               : request.change == Kind::kLeave ? PlannedChange::kLeave
+                               : request.change == Kind::kReplace && !has_replacement
+                                   ? PlannedChange::kReplace
+                                   : PlannedChange::kRemove;
   return cluster::plan(configuration, change, request.node_id, request.zone,
                        request.site.empty() ? kDefaultSite : request.site);
 }
@@ -162,17 +167,17 @@ uint32_t count_new_owners(const cluster::PlannedMove& move) {
 }  // namespace
 
 PlanInfo plan_change(const Configuration& configuration, const PlanRequest& request,
-                     const std::vector<NodeNumber>& unresponsive_members) {
+                     const ShardStats& stats) {
   PlanInfo plan;
   plan.change = change_name(request.change);
   plan.node_id = subject_name(request);
-  const auto planned = make_plan(configuration, request);
+  const auto planned = make_plan(configuration, request, stats);
   if (!planned.ok()) {
     plan.error = to_error(planned.status());
     return plan;
   }
   plan.warnings = describe_losses(configuration, request, *planned);
-  plan.obstacles = describe_obstacles(configuration, request, *planned, unresponsive_members);
+  plan.obstacles = describe_obstacles(configuration, request, *planned, stats.unresponsive_members);
   std::map<NodeNumber, PlanInfo::Load> loads;
   for (const Member& member : configuration.members) {
     if (member.status != MemberStatus::kRemoved) loads[member.node].node_id = member.node_id;

@@ -2,15 +2,14 @@
 // node's load before and after, and the losses.
 #pragma once
 
-#include <vector>
-
 #include "core/cluster/config/configuration.h"
+#include "core/shard/shard_stats.h"
 #include "io/net/node_admin.h"
 
 namespace vordb::io {
 
-// An invalid change is reported in PlanInfo::error.
+// An invalid change is reported in PlanInfo::error. `stats` are those of shard 0.
 PlanInfo plan_change(const Configuration& configuration, const PlanRequest& request,
-                     const std::vector<NodeNumber>& unresponsive_members);
+                     const ShardStats& stats);
 
 }  // namespace vordb::io

@@ -507,6 +507,14 @@ bool can_be_displaced(const Configuration& configuration) {
   return configuration.members.size() == 1 && configuration.epoch < kForcedEpochSkip;
 }
 
+bool has_replacement(const Configuration& configuration, const Member& failed,
+                     uint64_t last_epoch) {
+  return std::ranges::any_of(configuration.members, [&](const Member& m) {
+    return m.site == failed.site && m.status == MemberStatus::kUp &&
+           m.admission_epoch > std::max(last_epoch, failed.admission_epoch);
+  });
+}
+
 std::vector<std::string> newly_unusable_buckets(const Configuration& current,
                                                 const Configuration& next) {
   std::vector<std::string> names;

@@ -140,6 +140,11 @@ Configuration force_members(const Configuration& current, std::span<const NodeNu
 // had a second member, and was not forced (C37).
 bool can_be_displaced(const Configuration& configuration);
 
+// Whether a member of the site of `failed` was admitted after `last_epoch`, the last epoch that
+// `failed` is known to have used. It is then the replacement, even if it has raised the number of
+// replicas for now, as the third of three does.
+bool has_replacement(const Configuration& configuration, const Member& failed, uint64_t last_epoch);
+
 // Returns the names of the buckets whose read or write quorum can be met by the members that own
 // partitions in `current`, but not by those in `next`. Sites that `next` dissolves do not count.
 std::vector<std::string> newly_unusable_buckets(const Configuration& current,

@@ -330,4 +330,15 @@ TEST_CASE("membership: a leave waits for a long handoff, and fails if the node i
   CHECK(harness.responses[leave]->message.starts_with("n4 was removed before"));
 }
 
+TEST_CASE("membership: a node that joins after a failure can replace one of two members") {
+  MembershipHarness harness(1);
+  grow_to(harness, 2);
+  harness.crash(1);
+  harness.add_node("n3", {0});
+  REQUIRE(
+      harness.run_until(10'000, [&] { return harness.nodes[2]->status() == MemberStatus::kUp; }));
+  const uint64_t replace = harness.submit_change(0, ClusterChange::Kind::kReplace, "n2", true);
+  CHECK(harness.run_until(10'000, [&] { return harness.has_succeeded(replace); }));
+}
+
 }  // namespace membership_test
