@@ -130,10 +130,22 @@ std::optional<ClientError> check_membership(const Context& ctx) {
                      "the node is joining another cluster", ""};
 }
 
+// A removed node can only continue alone, so that its data can be exported.
+bool is_force_of_removed_node(const ClusterChange& change, const Context& ctx) {
+  return change.kind == ClusterChange::Kind::kForce &&
+         ctx.node.has_status(MemberStatus::kRemoved) && !ctx.join.is_joining();
+}
+
 // Returns the members to which a command applies, or InvalidArgument if it names an unknown one.
 absl::StatusOr<std::vector<NodeNumber>> subjects_of(const ClusterChange& change,
                                                     const Context& ctx) {
   const Configuration& current = ctx.config();
+  if (is_force_of_removed_node(change, ctx)) {
+    if (change.site.empty() && change.survivors.empty()) return std::vector{ctx.self()};
+    return absl::InvalidArgumentError(
+        "this node was removed, so it can only continue alone; omit --site and --keep, and export "
+        "each removed node separately");
+  }
   if (!change.site.empty()) {
     std::vector<NodeNumber> nodes = current.site_members(current.site_named(change.site));
     if (nodes.empty()) return absl::InvalidArgumentError("no such site: " + change.site);
@@ -156,7 +168,8 @@ absl::StatusOr<std::vector<NodeNumber>> subjects_of(const ClusterChange& change,
 // Returns the error for a command on a member that this node cannot execute in its current state.
 std::optional<ClientError> check_request(const ClusterChange& change, const Context& ctx) {
   const bool is_force = change.kind == ClusterChange::Kind::kForce;
-  if (auto error = check_membership(ctx)) return error;
+  if (auto error = check_membership(ctx); error && !is_force_of_removed_node(change, ctx))
+    return error;
   const absl::StatusOr<std::vector<NodeNumber>> subjects = subjects_of(change, ctx);
   if (!subjects.ok()) {
     return ClientError{ErrorCode::kBadRequest, Outcome::kRejected,
@@ -194,7 +207,8 @@ bool needs_guard(const ClusterChange& change, const std::vector<NodeNumber>& sub
       std::all_of(subjects.begin(), subjects.end(), [&](NodeNumber node) {
         return ctx.config().member(node)->status == MemberStatus::kLeaving;
       });
-  return !is_repeated_leave && ctx.env.knobs.membership.start_wait_intervals != 0;
+  return !is_repeated_leave && !is_force_of_removed_node(change, ctx) &&
+         ctx.env.knobs.membership.start_wait_intervals != 0;
 }
 
 std::optional<ClientError> check_subjects(const ClusterChange& change,

@@ -58,8 +58,8 @@ std::optional<pb::ForceReport> make_force_report(uint64_t id, std::span<const Sh
 std::optional<pb::ForceReport> execute_force_request(const pb::ForceRequest& request,
                                                      std::span<const ShardReport> shards,
                                                      Context& ctx) {
-  if (!ctx.node.is_member() || ctx.node.member()->nonce != request.member_nonce() ||
-      has_no_vnodes(ctx.service()) || ctx.join.is_joining() || ctx.node.is_installing())
+  if (ctx.node.member()->nonce != request.member_nonce() || has_no_vnodes(ctx.service()) ||
+      ctx.join.is_joining() || ctx.node.is_installing())
     return std::nullopt;
   if (!request.has_configuration() || request.expected_checksum() != checksum(ctx.config()))
     return make_force_report(request.id(), shards, ctx);
@@ -157,7 +157,9 @@ std::optional<ClientError> ForcedRecovery::check_reports(const Configuration& la
   bool is_intact = true;
   for (const auto& [node, survivor] : command_->survivors) {
     const Member* own = survivor.configuration->member(node);
-    if (!own || !latest.is_member(node) || latest.member(node)->nonce != own->nonce ||
+    const bool may_be_removed = command_->survivors.size() == 1;
+    if (!own || !(may_be_removed || latest.is_member(node)) ||
+        latest.member(node)->nonce != own->nonce ||
         !has_same_origin(latest, *survivor.configuration)) {
       return force_conflict(
           ctx.config().member(node)->node_id + " is no longer a member of the cluster",
@@ -222,6 +224,11 @@ void ForcedRecovery::decide(Context& ctx) {
   std::vector<uint64_t>& former = forced.former_clusters;
   for (const auto& [node, survivor] : command_->survivors) {
     const uint64_t hash = survivor.configuration->cluster_hash();
+    // The cluster that has removed this node continues, and must not be told to stop (F4).
+    if (!latest->is_member(node)) {
+      former.clear();
+      continue;
+    }
     if (std::find(former.begin(), former.end(), hash) == former.end()) former.push_back(hash);
     // The oldest ID stays, because it is the one that the lost members have.
     if (former.size() > kMaxFormerClusters) former.erase(former.begin() + 1);

@@ -480,4 +480,21 @@ TEST_CASE("F4: the lost majority stops acknowledging writes when it returns") {
   c.write_keys(3);
 }
 
+TEST_CASE("F4: a removed node can be forced to export its data, and the cluster continues") {
+  Sites c("aab");
+  c.cut_wan();
+  c.write_keys(2);
+  c.run_for(2'000);
+  REQUIRE(c.change(0, {.kind = Kind::kRemove, .accept_loss = true, .site = "b"}) == "");
+  c.heal();
+  REQUIRE_FALSE(c.configuration(2).is_member(3));
+  REQUIRE(c.restart(2).ok());
+  c.run_for(2'000);
+  REQUIRE(c.force(2, "") == "");
+  CHECK(c.configuration(2).former_clusters.empty());
+  c.run_for(2'000);
+  CHECK(c.present_keys(2) == kKeys);
+  c.write_keys(0);
+}
+
 }  // namespace vordb::sim::site_test

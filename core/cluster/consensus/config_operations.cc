@@ -480,8 +480,13 @@ Configuration force_members(const Configuration& current, std::span<const NodeNu
       remove_member(next, m.node);
   }
   for (const NodeNumber node : survivors) {
-    VORDB_ASSERT(current.is_member(node), "only a member can be forced");
-    find(next, node)->status = MemberStatus::kUp;
+    VORDB_ASSERT(current.is_member(node) || survivors.size() == 1,
+                 "a removed member can only be forced alone");
+    Member& survivor = *find(next, node);
+    survivor.status = MemberStatus::kUp;
+    survivor.is_lost = false;
+    // Another site may have taken the ID of a removed one.
+    if (next.site_named(survivor.site) == kMaxSites) next.sites[0] = survivor.site;
   }
   for (SiteId site = 0; site < SiteId(next.sites.size()); ++site) rebalance(next, site);
   delete_empty_sites(next);

@@ -93,11 +93,13 @@ void Maintenance::log_removal(Context& ctx) {
     return;
   removal_logged_ = true;
   const bool replaced = member_by_id(ctx.config(), ctx.options().node_id) != nullptr;
-  ctx.log(LogLevel::kWarning, replaced
-                                  ? "this member was replaced by another disk with the same name; "
-                                    "its data is kept but no longer served"
-                                  : "this node is no longer a member of its cluster; its data is "
-                                    "kept but no longer served");
+  ctx.log(LogLevel::kWarning,
+          replaced
+              ? "this member was replaced by another disk with the same name; "
+                "its data is kept but no longer served"
+              : "this node is no longer a member of its cluster; its data is "
+                "kept but no longer served. To export it, run `vordb-cli cluster force` on this "
+                "node, which creates a separate cluster, and then `vordb-cli dump --r 1`");
 }
 
 void Maintenance::tick_rebuild(Context& ctx) {
