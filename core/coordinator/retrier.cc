@@ -33,6 +33,19 @@ bool has_lost_executor(const QuorumState& quorum, const Turn& turn) {
           (quorum.responders & quorum.sets.bit(quorum.home.executor())) == 0);
 }
 
+// Whether a read waits for a reservation although its bucket has turned out to have small values.
+// The reads that hold the budget may be waiting for something else, such as a new owner.
+bool has_obsolete_estimate(const RequestState& pending, const ResponseSizes& sizes,
+                           const Turn& turn) {
+  if (!pending.awaits_bytes) return false;
+  const QuorumState& quorum = *pending.quorum;
+  if (quorum.mutation &&
+      (!quorum.needs_read || payload_bytes(*quorum.mutation) > max_unreserved_bytes(turn)))
+    return false;
+  return quorum.retry_round == 0 && quorum.read.subkeys.empty() &&
+         sizes.estimate(quorum.read, /*initial=*/1) == 0;
+}
+
 }  // namespace
 
 void Retrier::resume_with_bytes() {
@@ -67,7 +80,9 @@ void Retrier::check_deadlines() {
       expired.push_back(op);
     } else if (pending.quorum && has_lost_executor(*pending.quorum, turn)) {
       (pending.quorum->stage == Stage::kMutating ? expired : due).push_back(op);
-    } else if (pending.quorum && pending.quorum->retry_us <= now_us - transfer_us) {
+    } else if (pending.quorum &&
+               (pending.quorum->retry_us <= now_us - transfer_us ||
+                has_obsolete_estimate(pending, shared.transfers.response_sizes(), turn))) {
       due.push_back(op);
     }
   });
@@ -114,6 +129,12 @@ void Retrier::retry(OpId op) {
   RequestState* pending = shared.requests.find(op);
   if (!pending) return;
   if (pending->part) return KeyLister(*this).request_part(op);
+  if (has_obsolete_estimate(*pending, shared.transfers.response_sizes(), turn)) {
+    pending->awaits_bytes = false;
+    ++pending->quorum->retry_round;
+    if (pending->quorum->mutation) return Writer(*this).begin_mutation(renew_id(op));
+    return Reader(*this).restart_read(renew_id(op));
+  }
   if (pending->awaits_bytes) return fail(op, shared.concurrency.shed());
   if (needs_retry_budget(*pending) && !shared.concurrency.try_acquire_retry()) return;
   QuorumState& quorum = *pending->quorum;

@@ -191,6 +191,17 @@ TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") 
   CHECK(harness.unfinished_requests() == 2);  // the small write and the next large read
 }
 
+TEST_CASE("byte budget: reads stop waiting once the values of their bucket are known to be small") {
+  Harness harness(512);
+  harness.knobs = kDefaultKnobs;  // enables the slow start of reads, which the harness disables
+  for (int i = 0; i < 5; ++i) harness.submit(Operation::kGet, "lww 2,2");
+  REQUIRE(harness.count<KeyRead>(1) == 2);
+  // Both reservations still wait for another replica.
+  harness.respond_to_read(1, std::make_shared<KeyState>());
+  harness.advance_ms(50);
+  CHECK(harness.count<KeyRead>(1) == 4);
+}
+
 TEST_CASE("byte budget: large pages of a set need a reservation, unlike its small pages") {
   Harness harness(512);
   harness.knobs = kDefaultKnobs;  // enables the slow start of reads, which the harness disables
