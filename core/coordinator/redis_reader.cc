@@ -30,6 +30,23 @@ redis::Summary merged_summary(const QuorumState& quorum, const KeyState& merged)
                                  : summary_of(largest_response(quorum));
 }
 
+// A responder that has sealed a generation (D9) reports a bound instead of its dots. The executor
+// cannot match the bound before its own seal, which waits for all sites. Returns true if it has
+// those dots nevertheless.
+bool executor_has_sealed_dots(const QuorumState& quorum) {
+  const auto executor =
+      std::ranges::find(quorum.responses, quorum.sets.bit(quorum.mutator), &OwnerResponse::owner);
+  if (executor == quorum.responses.end()) return false;
+  for (const OwnerResponse& response : quorum.responses) {
+    for (const auto& [replica, counter] : response.base.components()) {
+      const bool is_sealed = quorum.merged_token.past.contains({replica, counter}) &&
+                             !quorum.merged_token.past.clock().find(replica);
+      if (is_sealed && executor->base.get(replica) < counter) return false;
+    }
+  }
+  return true;
+}
+
 }  // namespace
 
 bool RedisReader::try_cached_redis_read(const ClientRequest& request) {
@@ -97,7 +114,11 @@ void add_redis_summary(const QuorumState& quorum, MergedResponses& merged) {
 
 void attach_read_result(QuorumState& quorum, const KeyState& merged) {
   KeyMutation& mutation = *quorum.mutation;
-  mutation.causal_context = std::make_shared<const CausalToken>(quorum.merged_token);
+  CausalToken required = quorum.merged_token;
+  // The bounds are dropped only after a rejection, because they also spare write-backs (H7).
+  if (quorum.error && executor_has_sealed_dots(quorum))
+    required.past = crdt::CausalPast(required.past.clock());
+  mutation.causal_context = std::make_shared<const CausalToken>(std::move(required));
   mutation.digest_covers_all_members = is_recount(quorum.read);
   mutation.member_digest =
       redis::member_digest(merged_summary(quorum, merged), merged, quorum.read.subkeys,

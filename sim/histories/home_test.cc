@@ -392,6 +392,22 @@ TEST_CASE_FIXTURE(Cluster, "H5: a rolling restart returns each home, without a f
   CHECK(harness.fallbacks() == 0);
 }
 
+TEST_CASE_FIXTURE(Cluster,
+                  "H7: a script does not wait for a seal that only other owners have made") {
+  ClientRequest create;
+  create.operation = Operation::kCreateBucket;
+  create.config = {"redis-1", BucketType::kRedis, 0, 3, 2, 2};
+  REQUIRE(await(harness.submit(a, create)) == "");
+  ClientRequest script = redis_request("EVAL return(redis.call('incr',KEYS[1])) 1 k");
+  script.bucket = "redis-1";
+  harness.link_filter = [&](size_t from, size_t to, const pb::PeerMessage& m) {
+    return from == c && to == a && (m.has_announcement() || m.has_digest());
+  };
+  REQUIRE(harness.restart(b).ok());
+  harness.run_for(3'000);
+  CHECK(await(harness.submit(a, script)) == ":1\r\n");
+}
+
 TEST_CASE_FIXTURE(Cluster, "P1: a publisher waits for a slow member, but only for a second") {
   ClientRequest publish;
   publish.operation = Operation::kRedisBroadcast;
