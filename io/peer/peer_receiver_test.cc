@@ -136,10 +136,10 @@ TEST_CASE("peer receiver: an oversized batch is rejected from its header alone")
 TEST_CASE("peer receiver: an unsupported version is rejected with the supported range") {
   TestReceiver side;
   RawClient client(side.port);
-  client.send(hello_batch(7, 9));
+  client.send(hello_batch(8, 9));
   const auto welcome = read_single<pb::PeerWelcome>(client);
   CHECK(welcome.version() == 0);
-  CHECK(welcome.reject_reason() == "supported protocol versions are 6 to 6");
+  CHECK(welcome.reject_reason() == "supported protocol versions are 7 to 7");
   CHECK(client.read_to_end() == "");
   CHECK(side.shared->counters.connections_rejected == 1);
   // A newer node that still supports this version is accepted.

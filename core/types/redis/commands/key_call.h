@@ -8,7 +8,6 @@
 #include <string_view>
 
 #include "core/types/redis/commands/command_table.h"
-#include "core/types/redis/commands/glob.h"
 #include "core/types/redis/commands/resp.h"
 #include "core/types/redis/commands/text.h"
 #include "core/types/redis/data/key_editor.h"
