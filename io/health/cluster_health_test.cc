@@ -105,6 +105,25 @@ TEST_CASE("health: a restarted member has caught up once every lag is below its 
   CHECK(f.problems() == "warning replicas n2!");
 }
 
+TEST_CASE("health: replicas without data and salvaged partitions are reported") {
+  Fixture f;
+  f.report(2).set_unready_vnodes(3);
+  f.report(3).set_salvaged_vnodes(1);
+  CHECK(f.problems() == "warning replicas n2!, warning replicas n3");
+}
+
+TEST_CASE("health: a site whose timestamps are ahead is named although its clocks are correct") {
+  Fixture f;
+  f.report(3).set_hlc_lead_ms(3'600'000);
+  CHECK(f.problems() == "");  // the nodes of one site adopt each other's timestamps
+  std::vector<Member> members = f.configuration.members;
+  for (Member& member : members) member.site = member.node == 3 ? "west" : "east";
+  f.configuration = initial_configuration(std::string(16, 'c'), 16, members, BucketConfig{});
+  CHECK(f.problems().starts_with("critical clocks"));
+  CHECK(f.health().problems[0].message.starts_with(
+      "The timestamps of site west are 3600 s ahead of site east"));
+}
+
 TEST_CASE("health: handoffs, failed links, corruption and slow disks block a restart") {
   Fixture f;
   SUBCASE("handoff") {
