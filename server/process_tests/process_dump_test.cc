@@ -310,7 +310,7 @@ TEST_CASE("dump: a cluster that loses members keeps its data and its backup, and
   }
 
   f.node(3).kill_hard();
-  check_failure(run(f.node(), replace), 3, "the bucket all needs 3 replicas");
+  check_failure(run(f.node(), replace), 3, "needs every member");
   // A default bucket is emptied key by key, which would miss the keys that only node 3 has.
   succeed(f.node(), "put old v");
   const std::string record = R"({"bucket":"__default_lww__","key":"new","value":"v"})";
@@ -319,7 +319,7 @@ TEST_CASE("dump: a cluster that loses members keeps its data and its backup, and
   succeed(f.node(), "get old");
   succeed(f.node(), "delete old");
   f.node(2).kill_hard();
-  check_failure(run(f.node(), replace + " --quorums 1,1,3"), 3, "majority");
+  check_failure(run(f.node(), replace + " --quorums 1,1,3"), 3, "overdue: node2, node3");
   check_failure(run(f.node(), "dump --r 1 --yes -o " + file), 7, "node2 did not respond");
   CHECK((read_file(file) == backup));
   check_failure(run(f.node(), "load --check " + file + ".partial"), 7, "node2 did not respond");
