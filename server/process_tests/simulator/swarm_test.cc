@@ -120,7 +120,11 @@ TEST_CASE("swarm: cluster regression seeds" * doctest::test_suite("long")) {
 // Sanitized builds are ten times slower and run only ten seeds, too few for full coverage.
 void check_hundred(uint64_t from) {
   if (kSanitized) return check_passes("--set duration_ms=3000 --jobs 2" + fresh_seeds(from, 10));
-  const std::string arguments = "--set duration_ms=3000 --jobs 2" + fresh_seeds(from, 100);
+  // At the scenario's interval, these short runs would have so few sync failures that occasionally
+  // none takes effect.
+  const std::string arguments =
+      "--set duration_ms=3000 --set faults.sync_failure_every_ms=1000 --jobs 2" +
+      fresh_seeds(from, 100);
   const ProgramResult result = swarm(arguments, "one-node-crashes");
   CHECK_MESSAGE(result.exit_status == 0, arguments, ": status ", result.exit_status, "\n",
                 result.out, result.err);
