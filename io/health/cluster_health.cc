@@ -93,7 +93,10 @@ class HealthEvaluator {
         {Severity::kWarning, check, node_id, std::move(message), std::move(remedy)});
   }
   // These two qualify the problem that was added last.
-  void mark_critical() { health_.problems.back().severity = Severity::kCritical; }
+  void mark_critical(bool fails_requests = true) {
+    health_.problems.back().severity = Severity::kCritical;
+    are_requests_failing_ |= fails_requests;
+  }
   void block_restart() { health_.problems.back().blocks_restart = true; }
 
   bool is_available(NodeNumber node) const { return available_.contains(node); }
@@ -574,7 +577,7 @@ class HealthEvaluator {
            fmt::format("Correct the clocks in site {}. Its writes then replicate in about {} s. "
                        "To replace the site sooner, see docs/operations/sites.md.",
                        site, (ahead_ms - tolerance_ms) * 8 / 1000));
-      mark_critical();
+      mark_critical(/*fails_requests=*/false);
     }
   }
 
@@ -601,20 +604,22 @@ class HealthEvaluator {
     });
     health_.severity = problems.empty() ? Severity::kOk : problems.front().severity;
     health_.is_safe_to_restart = std::ranges::none_of(problems, &HealthProblem::blocks_restart);
-    constexpr const char* kVerdicts[] = {"The cluster is healthy",
-                                         "The cluster is serving requests but needs attention",
-                                         "Requests are failing"};
-    health_.summary =
-        health_.members.empty()
-            ? fmt::format("{} is not a member of a cluster.", health_.node_id)
-            : fmt::format("{}: {} of {} available.", kVerdicts[size_t(health_.severity)],
-                          available_.size(), count_of(health_.members.size(), "member"));
+    constexpr const char* kVerdicts[] = {
+        "The cluster is healthy", "The cluster is serving requests but needs attention",
+        "The cluster is serving requests but replication is failing"};
+    const char* const verdict =
+        are_requests_failing_ ? "Requests are failing" : kVerdicts[size_t(health_.severity)];
+    health_.summary = health_.members.empty()
+                          ? fmt::format("{} is not a member of a cluster.", health_.node_id)
+                          : fmt::format("{}: {} of {} available.", verdict, available_.size(),
+                                        count_of(health_.members.size(), "member"));
   }
 
   const HealthInput& input_;
   const Configuration& configuration_;
   std::set<NodeNumber> available_;
   std::set<NodeNumber> writable_;  // available, and with disk space
+  bool are_requests_failing_ = false;
   ClusterHealth health_;
 };
 

@@ -38,7 +38,7 @@ struct HealthInput {
 enum class Severity : uint8_t {
   kOk,
   kWarning,  // needs attention, but the cluster serves requests
-  kCritical  // requests fail
+  kCritical  // requests or replication fail
 };
 const char* to_string(Severity severity);
 

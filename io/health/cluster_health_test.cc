@@ -122,6 +122,8 @@ TEST_CASE("health: a site whose timestamps are ahead is named although its clock
   CHECK(f.problems().starts_with("critical clocks"));
   CHECK(f.health().problems[0].message.starts_with(
       "The timestamps of site west are 3600 s ahead of site east"));
+  CHECK(
+      f.health().summary.starts_with("The cluster is serving requests but replication is failing"));
 }
 
 TEST_CASE("health: handoffs, failed links, corruption and slow disks block a restart") {

@@ -33,7 +33,7 @@ enum CliExit : int {
   kCliRejected = 3,     // rejected by the node: nothing was applied
   kCliUnknown = 4,      // unknown outcome: it may have been applied, or may still be
   kCliUnreachable = 5,  // connection failed: nothing was sent
-  kCliCritical = 6,     // check: requests are failing
+  kCliCritical = 6,     // check: requests or replication are failing
   kCliIncomplete = 7,   // the command took effect, but its result is incomplete
 };
 

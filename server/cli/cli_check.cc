@@ -157,7 +157,7 @@ void declare_check_command(CLI::App& app, Cli& cli) {
   CLI::App* check =
       app.add_subcommand("check", "Check the health of all members and suggest remedies");
   check->footer(
-      "Exit status: 0 = healthy, 1 = warnings, 6 = requests are failing.\n"
+      "Exit status: 0 = healthy, 1 = warnings, 6 = requests or replication are failing.\n"
       "With --wait: 0 = safe to restart a node, 1 = still not safe after --wait-seconds.");
   CLI::Option* wait =
       check->add_flag("--wait", options->wait, "Block until it is safe to restart the next node");
