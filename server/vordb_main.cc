@@ -3,7 +3,8 @@
 // requests in flight and exits. A second
 // signal ends the drain. SIGHUP reloads the settings.
 //
-// Exit status: 0 clean shutdown, 1 startup failure, 2 invalid settings, 74 disk failure or stall.
+// Exit status: 0 clean shutdown, 1 startup failure, 2 invalid settings, 7 incomplete shutdown,
+// 74 disk failure or stall.
 #include <fmt/format.h>
 #include <pthread.h>
 #include <spdlog/spdlog.h>
@@ -40,6 +41,7 @@ namespace {
 // The time that a shutdown waits without progress, for example for clients to read their responses.
 // Unless requests are still executing, it must take at most 5 s, including closing the store.
 constexpr uint64_t kDrainMs = 3500;
+constexpr int kIncompleteShutdown = 7;  // an exit status, the same as that of `vordb-cli drain`
 
 constexpr time_t kSecretsIntervalSeconds = 30;
 
@@ -264,7 +266,9 @@ const char* stop_reason(int signal) {
   return signal == SIGTERM ? "SIGTERM" : signal == SIGINT ? "SIGINT" : "terminal closed";
 }
 
-void shut_down(int signal, uint64_t delay_ms, io::Runtime& runtime, spdlog::logger& log) {
+// Returns false if other members still depended on this node, or if a second signal has cut the
+// shutdown short. Clients that do not read, or whose requests keep failing, cannot make it fail.
+bool shut_down(int signal, uint64_t delay_ms, io::Runtime& runtime, spdlog::logger& log) {
   log.info("{}: draining requests and shutting down", stop_reason(signal));
   notify_service_manager("STOPPING=1");
   const auto on_extended = [&] {
@@ -289,17 +293,24 @@ void shut_down(int signal, uint64_t delay_ms, io::Runtime& runtime, spdlog::logg
         "waiting for the other members to take over; send SIGTERM or SIGINT again to stop at once");
     notify_service_manager("EXTEND_TIMEOUT_USEC=60000000");
   };
-  if (const absl::Status status = runtime.hand_over(on_slow_handover, is_interrupted);
-      !status.ok()) {
-    log.warn("cannot hand over the home replicas of Redis keys: {}", std::string(status.message()));
+  const absl::Status handover = runtime.hand_over(on_slow_handover, is_interrupted);
+  const bool has_failed = !handover.ok() && !absl::IsFailedPrecondition(handover);
+  if (has_failed) {
+    log.error(
+        "cannot hand over the home replicas of Redis keys: {}; the other members may lack the "
+        "latest writes until this node is started again",
+        std::string(handover.message()));
+  } else if (!handover.ok()) {
+    log.warn("stopping without a handover: {}", std::string(handover.message()));
   }
-  if (runtime.drain(kDrainMs, on_extended, is_interrupted)) return;
+  if (runtime.drain(kDrainMs, on_extended, is_interrupted)) return !has_failed;
   if (second_signal != 0) {
     log.warn("{} during the shutdown: abandoning the requests in flight",
              stop_reason(second_signal));
   } else {
     log.warn("requests or disk writes were still in flight after {} ms without progress", kDrainMs);
   }
+  return !has_failed && second_signal == 0;
 }
 
 // Starts the node, serves until a stop signal arrives, and returns the exit status.
@@ -353,8 +364,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     log->warn("{}", std::string(status.message()));
   announce_startup(settings, runtime.redis_port(), *log);
   const int signal = wait_for_stop_signal(arguments, settings, runtime, *log);
-  shut_down(signal, settings.shutdown_delay_ms, runtime, *log);
-  return 0;
+  return shut_down(signal, settings.shutdown_delay_ms, runtime, *log) ? 0 : kIncompleteShutdown;
 }
 
 int print(const std::string& text) {
@@ -388,7 +398,7 @@ int run(int argc, char** argv) {
   io::log_fatal_signals(config.settings.log_format == "json");
   for (const std::string& warning : config.warnings) log->warn("{}", printable(warning));
   const int status = serve(config, arguments, log);
-  if (status == 0) log->info("stopped");
+  if (status == 0 || status == kIncompleteShutdown) log->info("stopped");
   if (!io::finish_logging(*log)) _exit(status);
   return status;
 }

@@ -320,7 +320,9 @@ absl::Status Runtime::hand_over(const std::function<void()>& on_extended,
       if (is_interrupted()) return absl::CancelledError("the handover was interrupted");
       if (outcome.wait_for(kPollInterval) != std::future_status::ready) continue;
       const std::optional<ClientError> error = outcome.get().error;
-      return error ? absl::UnavailableError(error->message) : absl::OkStatus();
+      if (!error) return absl::OkStatus();
+      return error->code == ErrorCode::kNotReady ? absl::FailedPreconditionError(error->message)
+                                                 : absl::UnavailableError(error->message);
     }
     if (!*has_run) return absl::DeadlineExceededError("the first server thread is blocked");
     on_extended();

@@ -90,6 +90,7 @@ class Runtime {
   // Moves the node's home replicas to other members, and keeps serving meanwhile. Call it before
   // drain(). Blocks while the handover progresses, or until `is_interrupted` returns true, and
   // calls `on_extended` every 4 s. After an error, other members see the exit as a failure.
+  // FailedPrecondition means that no member is left to take over.
   absl::Status hand_over(const std::function<void()>& on_extended,
                          const std::function<bool()>& is_interrupted);
 

@@ -191,6 +191,32 @@ class OperationsTest(RedisTest):
         self.assertEqual(node.process.wait(), 0)
         self.assertEqual(self.fallbacks([self.nodes[0], self.nodes[2]]), 0)
 
+    def start_with_homes(self, size):
+        self.start(size, "--shutdown-delay-ms", 0)[0].call("SET", "k", 1)
+        self.nodes[0].cli("check", "--wait")
+
+    def test_a_failed_handover_is_reported_by_the_exit_status(self):
+        self.start_with_homes(5)
+        for node in self.nodes[2:]:
+            node.kill()
+        wait_until("the members are missed", lambda: self.nodes[0].metric("vordb_peer_up") == 1)
+        self.assertIn("no majority", self.nodes[0].cli("drain", status=7))
+        self.nodes[0].process.terminate()
+        self.assertEqual(self.nodes[0].process.wait(), 7)
+        self.stop(self.nodes[1])
+
+    def test_stopping_the_whole_cluster_is_not_a_failure(self):
+        self.start_with_homes(5)
+        for node in self.nodes:
+            self.stop(node)
+        for node in self.nodes:
+            node.start()
+        for node in self.nodes:
+            node.wait_until_ready()
+        for node in self.nodes:
+            node.process.terminate()
+        self.assertEqual([node.process.wait() for node in self.nodes], [0] * 5)
+
     def test_a_stopping_node_answers_probes_until_its_last_reply(self):
         """A load balancer cuts the connections of a node whose probes fail."""
         client = self.start(3, "--shutdown-delay-ms", 0)[1]

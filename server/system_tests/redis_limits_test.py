@@ -170,7 +170,7 @@ class ConnectionTest(LimitTest):
         log = self.directory / "node1.log"
         wait_until("the node drains", lambda: "draining requests" in log.read_text())
         self.nodes[0].process.send_signal(signal.SIGINT)
-        self.assertEqual(self.nodes[0].process.wait(3), 0)
+        self.assertEqual(self.nodes[0].process.wait(3), 7)
         self.assertIn("SIGINT during the shutdown", log.read_text())
 
     def start_long_read_only_transaction(self):

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/cluster/config/acceptors.h"
 #include "core/cluster/config/homes.h"
 #include "core/cluster/identity/handshakes.h"
 #include "core/cluster/join/join_driver.h"
@@ -54,6 +55,13 @@ bool any_available_member(const Context& ctx, Predicate&& predicate) {
   return std::any_of(peers.begin(), peers.end(), [&](NodeNumber peer) {
     return detector.peer_health().is_available(peer) && predicate(detector.health_of(peer));
   });
+}
+
+// Whether planned stops alone have cost the majority, as when all members are stopped one by one.
+bool has_stopped_majority(const Context& ctx) {
+  std::vector<NodeNumber> running = acceptors(ctx.config());
+  std::erase_if(running, [&](NodeNumber node) { return ctx.config().is_stopping(node); });
+  return !has_acceptor_majority(ctx.config(), running);
 }
 
 }  // namespace
@@ -133,18 +141,19 @@ void Handover::advance_stop(std::span<const ShardReport> reports, Context& ctx) 
   }
   if (!any_available_member(ctx, [](const HealthReport& report) { return !report.is_stopping; })) {
     finish_stop("no other member is ready for clients: all are unreachable, drained or stopping",
-                ctx);
+                ctx, ErrorCode::kNotReady);
   } else if (!ctx.config().is_stopping(ctx.self()) && !ctx.liveness.has_majority(ctx)) {
-    finish_stop("no majority of the members is reachable", ctx);
+    finish_stop("no majority of the members is reachable", ctx,
+                has_stopped_majority(ctx) ? ErrorCode::kNotReady : ErrorCode::kUnavailable);
   } else if (ctx.now_us() >= stop_->deadline_us) {
     finish_stop("the other members have not taken over, and have made no progress for 10 s", ctx);
   }
 }
 
-void Handover::finish_stop(const char* failure, Context& ctx) {
+void Handover::finish_stop(const char* failure, Context& ctx, ErrorCode code) {
   ctx.handshakes.store_handover(/*is_complete=*/failure == nullptr, ctx);
   std::optional<ClientError> error;
-  if (failure) error = ClientError{ErrorCode::kUnavailable, Outcome::kUnknown, failure, ""};
+  if (failure) error = ClientError{code, Outcome::kUnknown, failure, ""};
   respond(std::exchange(stop_, std::nullopt)->requester, std::move(error), ctx);
 }
 

@@ -18,8 +18,9 @@ namespace vordb::cluster {
 
 class Handover {
  public:
-  // Handles ClusterChange::Kind::kStop. The response reports an error if the process must exit
-  // while other nodes still depend on it.
+  // Handles ClusterChange::Kind::kStop. The response is the error kUnavailable if the process must
+  // exit while other nodes still depend on it. It is kNotReady if no member is left to take over,
+  // as when the whole site or cluster is being stopped.
   void begin_stop(const Requester& requester, Context& ctx);
   // Handles ClusterChange::Kind::kResume. The homes return afterwards, as after a restart.
   void cancel_stop(const Requester& requester, Context& ctx);
@@ -39,7 +40,7 @@ class Handover {
 
   void extend_deadline(std::span<const ShardReport> reports, uint64_t now_us);
   void advance_stop(std::span<const ShardReport> reports, Context& ctx);
-  void finish_stop(const char* failure, Context& ctx);
+  void finish_stop(const char* failure, Context& ctx, ErrorCode code = ErrorCode::kUnavailable);
 
   std::optional<Stop> stop_;  // set until the response is sent
   VORDB_FIELDS(Handover, stop_)
