@@ -688,7 +688,8 @@ std::vector<ScrubReport> Shard::scrub_reports() const {
   std::vector<ScrubReport> reports;
   impl_->vnodes.for_each([&](const vnode::Vnode& vnode) {
     if (!vnode.roles().is_owner || vnode.roles().all_owners.size() < 2) return;
-    reports.push_back({vnode.id(), vnode.state().status.verified_ms, vnode.is_scrubbing(),
+    reports.push_back({vnode.id(), vnode.state().status.verified_ms,
+                       vnode.is_scrubbing() || vnode.features().scrub.is_delegate_active(),
                        vnode.features().scrub.findings()});
   });
   return reports;

@@ -22,8 +22,9 @@ namespace vordb::server {
 namespace {
 
 constexpr auto kJobPollInterval = std::chrono::milliseconds(200);
-// Another replica needs a few sync intervals to confirm and repair a difference.
-constexpr auto kRepairTimeout = std::chrono::seconds(60);
+// The wait for other nodes to repair their copies ends after this long without progress. A
+// partition is reported as running while such a node compares its ranges.
+constexpr auto kRepairStallTimeout = std::chrono::seconds(60);
 
 std::string plain_text(const Json& value) {
   if (value.is_array())
@@ -312,11 +313,11 @@ int start_scrub(Cli& cli, const ActivityOptions& options) {
   const Json start_ms = query(cli, "/admin/scrub").at("time_ms");
   const Json started = send_command(cli, "/admin/full-sync", body);
   if (options.no_wait) return print_ok(cli, started);
-  auto repair_deadline = std::chrono::steady_clock::now() + kRepairTimeout;
+  auto repair_deadline = std::chrono::steady_clock::now() + kRepairStallTimeout;
   const Json scrub = await_job(cli, "/admin/scrub", [&](const Json& json) -> std::string {
     const auto now = std::chrono::steady_clock::now();
     if (const size_t running = count_rows(json.at("partitions"), "running", true); running != 0) {
-      repair_deadline = now + kRepairTimeout;
+      repair_deadline = now + kRepairStallTimeout;
       return fmt::format("{} partitions remaining", running);
     }
     return now < repair_deadline && count_rows(json.at("differences"), "state", "repairing") != 0

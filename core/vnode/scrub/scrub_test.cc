@@ -100,6 +100,24 @@ TEST_CASE("scrub: altered and missing records are repaired from the majority") {
   }
 }
 
+TEST_CASE("scrub: the initiator sees the progress of an owner that repairs its copy") {
+  vordb::Knobs knobs;
+  knobs.scrub_records = 2;
+  knobs.scrub_records_per_s = 4;
+  VnodeHarness harness(3, VnodeHarness::kCacheBytes, knobs);
+  fill(harness);
+  lose(harness, 2, "k3");
+  harness.scrub(1, /*trusted_node=*/0);
+  int active_steps = 0;
+  for (int step = 0; step < 1000 && !is_verified(harness, 1); ++step) {
+    harness.quiesce(1);
+    active_steps += harness.vnode(1).features().scrub.is_delegate_active();
+  }
+  CHECK(is_verified(harness, 1));
+  CHECK(active_steps > 5);
+  CHECK_FALSE(harness.vnode(1).features().scrub.is_delegate_active());
+}
+
 TEST_CASE("scrub: the only copy of a write is kept until an operator chooses a replica") {
   VnodeHarness harness(3);
   fill(harness);

@@ -93,6 +93,7 @@ bool Scrubber::are_owners_available() const {
 }
 
 void Scrubber::tick() {
+  if (state_.delegate_ticks_ != 0) --state_.delegate_ticks_;
   // Unresolved differences would otherwise start a scrub with every read.
   if (std::exchange(vnode.needs_scrub, false) && !state_.is_urgent() &&
       state_.unresolved_keys() == 0)
@@ -171,6 +172,10 @@ void Scrubber::receive(const pb::ScrubRequest& request, NodeNumber from, uint64_
   if (!can_scrub() || epoch != turn.configuration.epoch ||
       turn.env.buggify(VnodeFaultPoint::kReportScrubIncomparable))
     return respond(task, kIncomparable);
+  const bool is_delegate = std::ranges::any_of(state_.findings_, [&](const ScrubFinding& finding) {
+    return finding.state == ScrubFinding::State::kDelegated && contains(finding.nodes, from);
+  });
+  if (is_delegate) state_.delegate_ticks_ = request.conclusion() == kNone ? 2 : 0;
   if (request.conclusion() == kNone) return read_range(std::move(task), /*read_result=*/nullptr);
   if (request.conclusion() == kVerified) {
     // The delay keeps the same owner the initiator of the periodic scrubs.

@@ -39,6 +39,8 @@ class ScrubState {
   // Whether a scrub is in progress that runs as fast as the shard's rate limit allows. A periodic
   // one compares one range per sync interval.
   bool is_urgent() const { return run_ && run_->is_urgent; }
+  // Whether another owner has just compared a range while this one waits for its repairs.
+  bool is_delegate_active() const { return delegate_ticks_ != 0; }
   const std::vector<ScrubFinding>& findings() const { return findings_; }
   size_t unresolved_keys() const {
     return size_t(std::count_if(findings_.begin(), findings_.end(), [](const ScrubFinding& f) {
@@ -76,13 +78,15 @@ class ScrubState {
 
   uint64_t due_us_ = 0;            // the start of the next periodic scrub; 0: not scheduled yet
   bool has_checked_copy_ = false;  // a scrub was begun because this vnode is an unverified copy
+  uint8_t delegate_ticks_ = 0;     // the remaining ticks of is_delegate_active()
   Box<Run> run_;
   std::vector<ScrubFinding> findings_;  // the latest ones, oldest first
   // The Redis keys of the current range that this owner has repaired.
   std::set<std::pair<BucketId, std::string>> repaired_keys_;
   ParkedTasks<ScrubTask> tasks_;
 
-  VORDB_FIELDS(ScrubState, due_us_, has_checked_copy_, run_, findings_, repaired_keys_, tasks_)
+  VORDB_FIELDS(ScrubState, due_us_, has_checked_copy_, delegate_ticks_, run_, findings_,
+               repaired_keys_, tasks_)
 };
 
 class Scrubber : Component {
