@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "core/types/redis_type.h"
+
 namespace vordb::coordinator {
 
 namespace {
@@ -48,6 +50,8 @@ void Component::wait_for_bytes(OpId op, uint64_t bytes) {
 
 void Component::finish(OpId op, ClientReply&& reply) {
   RequestState pending = shared.requests.take(op);
+  if (pending.operation == Operation::kRedisWrite)
+    types::redis_take_caught_errors(reply.value, reply.items);
   pending.timer.record_event(is_waiting_locally(pending, turn), turn);
   reply.timing = pending.timer.timing;
   if (pending.transfer_bytes != 0) shared.transfers.record_completion(op, pending, turn);

@@ -12,7 +12,7 @@ namespace {
 std::string printable_name(std::string_view word) {
   const std::string name = to_lower(word);
   const bool is_name = !name.empty() && name.size() <= 24 && std::ranges::all_of(name, [](char c) {
-    return (c >= 'a' && c <= 'z') || c == '.' || c == '_' || c == '-';
+    return (c >= 'a' && c <= 'z') || c == '.' || c == '_' || c == '-' || c == '|';
   });
   return is_name ? name : "other";
 }

@@ -19,6 +19,7 @@
 #include "core/types/data_type.h"
 #include "core/types/redis/commands/program.h"
 #include "core/types/redis/data/key_editor.h"
+#include "core/types/redis/script/caught_errors.h"
 #include "core/types/redis/script/script_runner.h"
 
 namespace vordb::types {
@@ -129,6 +130,7 @@ std::optional<std::string> run_with_scripts(const Program& program, const KeyMut
                                                    .is_resp3 = mutation.is_resp3,
                                                    .seed = context.seed,
                                                    .scripts = &scripts});
+  if (result) scripts.add_caught_errors(*result);
   // Scripts use up the shard's budget for expanding mutations, so that the event loop turns
   // after 2,000,000 instructions or 8 ms of them.
   const ScriptCost cost = scripts.cost();
@@ -408,6 +410,10 @@ bool redis_commands_run_script(std::string_view commands) {
 
 bool redis_commands_return_data(std::string_view commands) {
   return Program(commands).returns_data();
+}
+
+void redis_take_caught_errors(std::string& replies, std::vector<std::string>& errors) {
+  redis::take_caught_errors(replies, errors);
 }
 
 ClientError redis_too_large_error() { return redis::too_large_error(); }

@@ -350,6 +350,10 @@ void RedisConnection::record_reply(const RedisCommand& pending, std::string_view
 
 void RedisConnection::record_error(const redis::Command* command, std::string_view error) {
   server_state_.node->record_error(error);
+  record_unsupported(command, error);
+}
+
+void RedisConnection::record_unsupported(const redis::Command* command, std::string_view error) {
   // A port scanner is no reason for a warning.
   if (login_.user() == kNoUser) return;
   const std::string feature = redis::unsupported_feature(command ? command->name : "", error);
@@ -374,6 +378,9 @@ bool RedisConnection::complete(uint32_t number, ClientReply&& reply) {
     ring_.at(number_of(*command_id)).timing = reply.timing;
   } else if (total_us(reply.timing) > total_us(job_timing_)) {
     job_timing_ = reply.timing;
+  }
+  if (reply.operation == Operation::kRedisWrite) {
+    for (const std::string& caught : reply.items) record_unsupported(/*command=*/nullptr, caught);
   }
   session_.complete(number, std::move(reply));
   if (is_closed_) update_held_bytes();

@@ -130,6 +130,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   uint32_t push_command(const redis::Command* command, size_t bytes);
   void record_reply(const RedisCommand& pending, std::string_view reply);
   void record_error(const redis::Command* command, std::string_view error);
+  void record_unsupported(const redis::Command* command, std::string_view error);
   void fail_and_close(std::string_view error);
   bool is_backlogged() const;
   void update_held_bytes();

@@ -119,9 +119,11 @@ class CommandTest(RedisTest):
                          *[["LPUSH", "l", 1]] * 3, ["EVAL", "redis.call('GET', KEYS[2])", 2, "a", "b"],
                          ["MULTI"], ["EVAL", "redis.call('XADD', KEYS[1])", 1, "k"], ["EXEC"]])
         self.assertIn("'ZADD'", client.call("EVAL", "redis.call('ZADD', KEYS[1], 1, 1)", 1, "k"))
+        catching = "redis.pcall('RPUSH', KEYS[1], 1) pcall(redis.call, 'CLIENT', 'PAUSE', 1) return 5"
+        self.assertEqual(client.call("EVAL", catching, 1, "k"), 5)
         self.assertIn("no keyspace notifications", client.call("PSUBSCRIBE", "__keyspace@0__:*"))
         counts = {"lpush": 3, "zadd": 1, "xadd": 1, "client|tracking": 1, "other": 1, "keyspace notifications": 1,
-                  "scripts on several keys": 1}
+                  "scripts on several keys": 1, "rpush": 1, "client|pause": 1}
         self.assertEqual({name: node.metric("vordb_redis_unsupported_total", f'"{name}"') for name in counts}, counts)
         log = self.directory / "node1.log"
         wait_until("the last one is logged", lambda: "shop used 'keyspace notifications'" in log.read_text())

@@ -5,6 +5,7 @@
 
 #include "core/base/sort_unique.h"
 #include "core/types/redis/commands/functions.h"
+#include "core/types/redis/script/caught_errors.h"
 #include "core/types/redis/script/script.h"
 
 namespace vordb::redis {
@@ -17,6 +18,7 @@ constexpr uint64_t kLookaheadInstructions = 500'000;
 constexpr uint64_t kInstructionsPerLoadedEntry = 100;
 // A name is held by the runner, by the selections of this run and the next, and by its entry.
 constexpr uint64_t kCopiesPerName = 4;
+constexpr size_t kMaxCaughtErrors = 4;
 
 bool loads_all_members(const Selection& selection) {
   return selection.scan == MemberScan::kAllTypes || selection.scan == MemberScan::kDeletion;
@@ -47,12 +49,8 @@ bool try_guess_values(const Command& command, Arguments arguments, ReplyWriter& 
 }
 
 // Returns the error for a call that the script may catch, or an empty string.
-std::string call_error(const Command* command, Arguments arguments, bool is_read_only) {
-  if (!command && find_command(arguments[0]))
-    return "ERR Wrong number of args calling Redis command from script";
-  if (!command)
-    return concat(
-        {"ERR Unknown Redis command called from script: '", arguments[0].substr(0, 64), "'"});
+std::string call_error(const Command* command, bool is_read_only) {
+  if (!command) return "ERR Wrong number of args calling Redis command from script";
   if (command->has(Command::kScript) ||
       !(command->has(Command::kReads) || command->has(Command::kWrites) ||
         command->name == "publish"))
@@ -109,7 +107,10 @@ void ScriptRunner::call_command(KeyCall& script, Arguments keys, Arguments argum
   std::string error;
   const Command* const command = resolve_command(arguments, &error);
   if (command && try_call_without_key(*command, arguments, script.context.now_ms, out)) return;
-  if (const std::string invalid = call_error(command, arguments, is_read_only); !invalid.empty())
+  if (error.starts_with("ERR unknown command")) return reject_unsupported(arguments[0], out);
+  if (error.starts_with("ERR unknown subcommand"))
+    return reject_unsupported(concat({arguments[0], "|", arguments[1].substr(0, 64)}), out);
+  if (const std::string invalid = call_error(command, is_read_only); !invalid.empty())
     return out.error(invalid);
   if (command->keys.first == 0 && !command->on_key) {
     return budget_.abort(concat({"ERR a script cannot call ", to_upper(command->name),
@@ -135,6 +136,24 @@ void ScriptRunner::call_command(KeyCall& script, Arguments keys, Arguments argum
   if (lacks_member && !is_first_run && try_guess_values(*command, arguments, out)) return;
   if (const char* limit = commands_.run(*command, arguments, script.context, out))
     budget_.abort(script_limit_error(limit));
+}
+
+void ScriptRunner::reject_unsupported(std::string_view name, ReplyWriter& out) {
+  std::string error;
+  ReplyWriter(&error, /*is_resp3=*/false)
+      .error(concat({"ERR Unknown Redis command called from script: '", name.substr(0, 64), "'"}));
+  out.raw(error);
+  if (unsupported_errors_.size() < kMaxCaughtErrors) unsupported_errors_.insert(std::move(error));
+}
+
+void ScriptRunner::add_caught_errors(std::string& replies) const {
+  constexpr size_t kSearchedBytes = 64 << 10;
+  for (const std::string& error : unsupported_errors_) {
+    // An uncaught error continues with the script's name instead of the line break.
+    const std::string_view text = std::string_view(error).substr(0, error.size() - 2);
+    if (std::string_view(replies).substr(0, kSearchedBytes).find(text) == std::string_view::npos)
+      prepend_caught_error(error, replies);
+  }
 }
 
 // The limits are those of a transaction on one key.

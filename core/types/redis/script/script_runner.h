@@ -41,10 +41,13 @@ class ScriptRunner {
   const std::string& error() const { return budget_.error(); }
 
   ScriptCost cost() const { return budget_.cost(); }
+  // Adds the errors for unsupported commands that `replies` lacks; see caught_errors.h.
+  void add_caught_errors(std::string& replies) const;
 
  private:
   void call_command(KeyCall& script, Arguments keys, Arguments arguments, bool is_read_only,
                     ReplyWriter& out);
+  void reject_unsupported(std::string_view name, ReplyWriter& out);
   bool try_charge(const Command& command, Arguments arguments);
   bool charge_member(const std::string& member);
   bool check_member_count();
@@ -56,8 +59,9 @@ class ScriptRunner {
   MemberLoader load_member_;
   CommandSequence commands_;
   ScriptBudget budget_;
-  const bool is_scan_empty_;       // the key has no members that a scan could load
-  std::set<std::string> members_;  // the subkeys that the scripts have named
+  const bool is_scan_empty_;                  // the key has no members that a scan could load
+  std::set<std::string> members_;             // the subkeys that the scripts have named
+  std::set<std::string> unsupported_errors_;  // encoded in RESP
   size_t popped_members_ = 0;
   size_t calls_ = 0;
   size_t written_bytes_ = 0;
