@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/coordinator/load/admission.h"
+
 namespace vordb::redis {
 
 namespace {
@@ -26,6 +28,11 @@ ClientReply cancelled_reply() {
   reply.operation = Operation::kRedisRead;
   reply.value = encode_error(error_text(reply.error, reply.operation));
   return reply;
+}
+
+bool is_shed(const ClientReply& reply) {
+  return reply.kind == ClientReply::Kind::kError &&
+         reply.error.message == coordinator::kOverloadedMessage;
 }
 
 }  // namespace
@@ -175,6 +182,10 @@ Task Job::send_all(size_t count, MakeRequest make, ReplyHandler take) {
       co_await Round(*this);
     }
     round_bytes_ = 0;
+    // A read may have been shed only because it waited behind the earlier ones of its round. As
+    // long as each round makes progress, the remaining reads move to the next one.
+    const auto shed = std::ranges::find_if(replies_, is_shed);
+    if (!writes && shed != replies_.begin()) replies_.erase(shed, replies_.end());
     size_t largest = 1;
     for (ClientReply& reply : replies_) {
       largest = std::max(largest, reply.value.size());

@@ -30,7 +30,8 @@ class Job {
   static constexpr std::string_view kReplyLimitError =
       "ERR the reply would exceed 128 MiB; request less data, or use SCAN, SSCAN or HSCAN";
 
-  // The callbacks of send_all(). MakeRequest builds the request with the given index.
+  // The callbacks of send_all(). MakeRequest builds the request with the given index, and
+  // may be called again for a read other than the first.
   using MakeRequest = std::function<ClientRequest(size_t index)>;
   // Consumes a reply, and returns false to stop sending. It is still called for the requests that
   // were already sent.

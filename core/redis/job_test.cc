@@ -1,0 +1,80 @@
+#include "core/redis/job.h"
+
+#include <doctest/doctest.h>
+
+#include <deque>
+
+#include "core/coordinator/load/admission.h"
+
+namespace vordb::redis::job_test {
+
+// A session whose coordinator serves `capacity` of the waiting requests, and sheds the others.
+class Host final : public SessionHost {
+ public:
+  size_t capacity = SIZE_MAX;
+
+  std::string call(const std::vector<std::string_view>& command) {
+    session_.start(/*command_id=*/0, command, encode_command(command));
+    while (!waiting_.empty() || session_.has_ready_jobs()) {
+      for (size_t served = 0; !waiting_.empty(); waiting_.pop_front()) {
+        ClientReply reply =
+            served++ < capacity
+                ? to_client_reply("$1\r\nv\r\n")
+                : ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected,
+                                           coordinator::kOverloadedMessage, ""});
+        reply.operation = Operation::kRedisRead;
+        session_.complete(waiting_.front(), std::move(reply));
+      }
+      session_.resume_jobs();
+    }
+    return std::exchange(reply_, {});
+  }
+
+ private:
+  void submit(uint32_t tag, ClientRequest&&) override { waiting_.push_back(tag); }
+  void respond(uint32_t, std::string_view reply) override { reply_ = reply; }
+  void end_connection() override {}
+  bool try_make_room() override { return true; }
+  bool is_ready() const override { return true; }
+  bool fails_health_checks() const override { return false; }
+  const Configuration& configuration() const override { return configuration_; }
+  uint64_t wall_us() const override { return 0; }
+  uint64_t monotonic_us() const override { return 0; }
+  uint64_t random() override { return 0; }
+  void with_services(absl::FunctionRef<void(NodeServices&)>) override {}
+  std::function<void()> make_waker() override { return {}; }
+  UserId user() const override { return kNoUser + 1; }
+  std::optional<ClientError> log_in(const Credentials&) override { return {}; }
+  void log_out() override {}
+  ClientError reject_unauthenticated(std::string_view) override { return {}; }
+  std::optional<ClientError> authorize(Permission, std::string_view, std::string_view) override {
+    return {};
+  }
+  void audit_reply(const std::string&, ClientReply*) override {}
+  ServerInfo server_info() const override { return {}; }
+  void update_client_list(const ClientInfo&) override {}
+  std::vector<ClientInfo> clients() const override { return {}; }
+  bool close_client(uint64_t) override { return false; }
+  std::vector<SlowRequest> slow_log() const override { return {}; }
+  void reset_slow_log() override {}
+  std::map<std::string, std::string> parameters() const override { return {}; }
+  bool set_parameter(const std::string&, std::string_view) override { return false; }
+
+  Configuration configuration_;
+  Session session_{*this, {}};
+  std::deque<uint32_t> waiting_;
+  std::string reply_;
+};
+
+TEST_CASE("redis job: reads that are shed behind those of the same command are sent again") {
+  Host host;
+  const std::vector<std::string_view> mget = {"mget", "a", "b", "c", "d", "e"};
+  const std::string expected = host.call(mget);
+  REQUIRE(expected.starts_with("*5"));
+  host.capacity = 2;
+  CHECK(host.call(mget) == expected);
+  host.capacity = 0;
+  CHECK(host.call(mget).starts_with("-CLUSTERDOWN the node is overloaded"));
+}
+
+}  // namespace vordb::redis::job_test
