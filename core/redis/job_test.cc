@@ -77,4 +77,14 @@ TEST_CASE("redis job: reads that are shed behind those of the same command are s
   CHECK(host.call(mget).starts_with("-CLUSTERDOWN the node is overloaded"));
 }
 
+TEST_CASE("redis job: the arguments of a transaction are limited") {
+  Host host;
+  const std::vector<std::string_view> exists(200'000, "exists");
+  host.call({"multi"});
+  CHECK(host.call(exists) == "+QUEUED\r\n");
+  CHECK(host.call(exists) == "+QUEUED\r\n");
+  CHECK(host.call({"ping"}).starts_with("-ERR the transaction exceeds"));
+  CHECK(host.call({"exec"}).starts_with("-EXECABORT"));
+}
+
 }  // namespace vordb::redis::job_test

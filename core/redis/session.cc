@@ -25,7 +25,8 @@ constexpr size_t kMaxLargeReplies = 16;
 constexpr size_t kMaxUnsplitFields = 3;
 constexpr size_t kSmallTransactionBytes = 64 << 10;  // accepted even if memory is scarce
 constexpr size_t kMaxTransactionBytes = 64 << 20;
-constexpr size_t kMaxTransactionCommands = 1 << 20;
+// Including the command names. EXEC plans the whole transaction in one turn of the event loop.
+constexpr size_t kMaxTransactionArguments = 400'000;
 
 const char* error_code(const ClientError& error, Operation operation) {
   // No client knows this code, so none retries an increment that may have been applied.
@@ -126,8 +127,10 @@ std::string Session::admission_error(const Command& command, Arguments arguments
     if (const std::optional<ClientError> error = authorize_queued(command, arguments))
       return error_text(*error, Operation::kRedisRead);
     const size_t total = transaction->commands.size() + bytes;
-    if (total > kMaxTransactionBytes || transaction->count == kMaxTransactionCommands)
-      return "ERR the transaction exceeds 64 MiB or 1,048,576 commands; split it into smaller ones";
+    if (total > kMaxTransactionBytes ||
+        transaction->arguments + arguments.size() > kMaxTransactionArguments)
+      return "ERR the transaction exceeds 64 MiB or 400,000 arguments; split it, or use a pipeline "
+             "without MULTI";
     if (total > kSmallTransactionBytes && !host.try_make_room())
       return "OOM too many large requests are buffered; try again later";
   }
@@ -166,7 +169,8 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
       error = "EXECABORT Transaction discarded because of: " +
               (error.starts_with("ERR ") ? error.substr(4) : error);
     }
-    if (transaction) *transaction = {{}, transaction->database, 0, true};
+    if (transaction)
+      *transaction = {.commands = {}, .database = transaction->database, .has_failed = true};
     return respond_error(command_id, error);
   }
   if (command->has(Command::kScript)) {
@@ -180,6 +184,7 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
   if (transaction && !command->has(Command::kNotQueued)) {
     if (!transaction->has_failed) transaction->commands += encoded;
     ++transaction->count;
+    transaction->arguments += arguments.size();
     if (command->procedure == procedure::select) {
       if (DatabaseChoice choice = choose_database(host, arguments[1]); choice.error.empty())
         transaction->database = std::move(choice.bucket);

@@ -28,6 +28,7 @@ struct Transaction {
   std::string commands;  // encoded with append_command()
   std::string database;  // as selected after the queued commands
   size_t count = 0;
+  size_t arguments = 0;     // of all commands, including their names
   bool has_failed = false;  // a command could not be queued
 };
 

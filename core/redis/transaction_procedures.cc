@@ -115,7 +115,7 @@ void append_bounded(Job& job, std::string_view reply) {
 
 // Runs a command that is not a single request.
 Task run_procedure(Job& job, const QueuedCommand& each) {
-  // Commands such as INFO never suspend, and a transaction can have a million of them.
+  // Commands such as INFO never suspend, and a transaction can have 400,000 of them.
   co_await job.yield();
   const ArgumentList arguments = each.arguments();
   const size_t before = job.output.size();

@@ -322,7 +322,7 @@ void RedisConnection::record_reply(const RedisCommand& pending, std::string_view
   if (command->procedure == redis::procedure::exec && reply.starts_with('*')) {
     std::string_view rest = reply;
     redis::take_number(rest);
-    // The first replies are enough to notice a problem, and a transaction can have a million.
+    // The first replies are enough to notice a problem, and a transaction can have 400,000.
     for (int left = 1000; left > 0 && !rest.empty(); --left) {
       if (const std::string_view each = redis::take_reply(rest); redis::is_error(each))
         record_error(command, each);
