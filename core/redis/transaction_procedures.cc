@@ -17,7 +17,8 @@ namespace {
 constexpr size_t kErrorBytes = 128;  // replacing a smaller reply with an error would save nothing
 constexpr std::string_view kTooLargeError =
     "EXECABORT the transaction on one key is too large to be atomic, and had no effect; the limits "
-    "are 10,000 commands, 1,000 members and 10 MB; split it, or use a pipeline without MULTI";
+    "are 10,000 commands, 1,000 members, 10 MB and, if it only reads, 50,000 visited members; "
+    "split it, or use a pipeline without MULTI";
 
 // The arguments are decoded on demand, because they need several times the memory of `encoded`.
 struct QueuedCommand {

@@ -73,6 +73,7 @@ class TransactionTest(LimitTest):
         for commands in ([["SADD", "s", "x"], ["SMEMBERS", "s"], ["DEL", "s"]],
                          [["SADD", "s", f"new{number}"] for number in range(1001)],
                          [["SINTER", "s"], ["DEL", "s"]],
+                         [["SMEMBERS", "s"]] * 40,
                          [["GET", "v"]] * 3 + [["DEL", "v"]],
                          [["APPEND", "v", "x"]] * 999):
             self.assertRegex(str(transaction(client, *commands))[:100], "^EXECABORT", commands[0])

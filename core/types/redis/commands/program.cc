@@ -15,6 +15,9 @@ constexpr size_t kMaxRewrittenBytes = 64 << 20;
 // A command such as HSCAN or SPOP visits all loaded members even if its reply is empty. An entry
 // counts as 2 bytes, plus its name if that is matched against a pattern. One page always fits.
 constexpr size_t kMaxScannedBytes = 8 << 20;
+// A coordinator runs read-only transactions as their data arrives, without the budget per turn that
+// an owner has for writes. Each may therefore cost only a few pages.
+constexpr size_t kMaxReadOnlyVisits = 5 * kMaxPageMembers;
 
 size_t scanned_bytes(const Command& command, const KeyState& state) {
   if (!lists_members(command)) return 0;
@@ -295,6 +298,10 @@ const char* CommandSequence::run(const Command& command, Arguments arguments, Ru
   }
   scanned_bytes_ += scanned_bytes(command, state_);
   if (scanned_bytes_ > kMaxScannedBytes) return "8 MiB of scanned members";
+  if (!writer_ && lists_members(command)) {
+    if (visited_entries_ > kMaxReadOnlyVisits) return "50,000 visited members";
+    visited_entries_ += state_.entries.size();
+  }
   const KeyView key(state_, context.now_ms);
   KeyCall call{command, arguments, key, writer_, out, context};
   command.on_key(call);

@@ -79,6 +79,7 @@ class CommandSequence {
   bool is_first_ = true;
   size_t rewritten_bytes_ = 0;
   size_t scanned_bytes_ = 0;
+  size_t visited_entries_ = 0;  // counted only without a writer
   const crdt::Entry* last_string_ = nullptr;
 };
 
