@@ -195,7 +195,7 @@ int json_decode(lua_State* lua) {
   charge(lua, text.size());
   // One token can be as long as the text. The parser copies it, and cannot be interrupted in it.
   charge_memory(lua, 3 * text.size());
-  reserve_cpu(lua, text.size() / 50);
+  reserve_cpu(lua, text.size() / 25);
   JsonDecoder decoder(lua);
   nlohmann::json::sax_parse(replace_line_breaks(text), &decoder);
   return 1;

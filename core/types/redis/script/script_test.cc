@@ -163,6 +163,7 @@ TEST_CASE("script: calls that crash the Lua libraries fail or return a result") 
       {"for i = 1, 1000 do (''):rep(2^31 - 1) end return 'done'", "done"},
       {"return bit.tohex(65535, -2^31)", "0000FFFF"},
       {"return cjson.decode(('['):rep(1e6))", "too many nested"},
+      {"return cjson.decode('1' .. (' '):rep(7e6))", "250 ms"},
       {"local function f() return 1 + f() end return f()", "stack overflow"},
       {"local function f(s) return (s:gsub('.', f)) end return f('a')", "stack overflow"},
       {"error({})", "unknown error"},
