@@ -22,6 +22,10 @@ namespace {
 constexpr uint64_t kLargeRedisBytes = 64u << 10;
 // The reply bytes that one connection may buffer. Beyond this, large results of reads are rejected.
 constexpr uint64_t kMaxHeldReplyBytes = 192u << 20;
+// A script can cost as much as thousands of other commands, so the coordinator's limit on requests
+// would admit more than can run before their timeout. Beyond this many in a shard, a connection has
+// one script in flight, and its further ones wait in its socket.
+constexpr size_t kMaxPipelinedScripts = 32;
 
 constexpr char kSlowLogThreshold[] = "slowlog-log-slower-than";
 
@@ -40,6 +44,10 @@ std::optional<std::string_view> find_first_key(const redis::Command& command,
   if (!resolved) return std::nullopt;
   const std::vector<std::string_view> keys = redis::keys_of(*resolved, arguments);
   return keys.empty() ? std::nullopt : std::optional(keys[0]);
+}
+
+bool is_script(const redis::Command* command) {
+  return command && command->has(redis::Command::kScript);
 }
 
 // Whether Redis would not have started the command.
@@ -184,7 +192,7 @@ void RedisConnection::start_commands(uint64_t end_us) {
     if (session_.awaits_messages) send_messages();
     if (is_closed_ || session_.awaits_messages || !parse_next()) return;
     if (!parser_.arguments().empty() &&
-        (!session_.can_start(parser_.arguments()) || awaits_key_counts()))
+        (!session_.can_start(parser_.arguments()) || awaits_scripts() || awaits_key_counts()))
       return;
     has_parsed_command_ = false;
     in_.consume(parser_.consumed_bytes());
@@ -205,6 +213,11 @@ bool RedisConnection::parse_next() {
   if (status == redis::RequestParser::Status::kError) fail_and_close(parser_.error());
   has_parsed_command_ = status == redis::RequestParser::Status::kComplete;
   return has_parsed_command_;
+}
+
+bool RedisConnection::awaits_scripts() const {
+  return scripts_in_flight_ != 0 && server_state_.scripts_in_flight >= kMaxPipelinedScripts &&
+         is_script(redis::find_command(parser_.arguments()[0]));
 }
 
 // Returns true while the parsed command is an INFO that waits for a new estimate.
@@ -238,6 +251,8 @@ uint32_t RedisConnection::push_command(const redis::Command* command, size_t byt
   pending.timing = {};
   pending.key.clear();
   in_flight_bytes_ += bytes;
+  scripts_in_flight_ += is_script(command);
+  server_state_.scripts_in_flight += is_script(command);
   return number;
 }
 
@@ -300,6 +315,8 @@ void RedisConnection::send_messages() {
 void RedisConnection::respond(uint32_t command_id, std::string_view reply) {
   const uint32_t number = number_of(command_id);
   const redis::Command* const command = ring_.at(number).command;
+  scripts_in_flight_ -= is_script(command);
+  server_state_.scripts_in_flight -= is_script(command);
   const bool reads = command && command->flags == redis::Command::kReads;
   // A command without flags, such as CLIENT LIST, has no effect if its reply is large.
   if (reply.size() > kLargeRedisBytes &&

@@ -27,6 +27,7 @@ struct SharedRedisState : SharedServerState {
   const std::shared_ptr<RedisNodeState> node;
   const std::span<CommandCounters> command_counters = node->add_command_counters();
   const std::shared_ptr<TurnBudget> turn = std::make_shared<TurnBudget>(loop);
+  size_t scripts_in_flight = 0;
   std::mt19937_64 random{std::random_device()()};
 };
 
@@ -124,6 +125,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   void send_messages();
   bool parse_next();
   bool awaits_key_counts();
+  bool awaits_scripts() const;
   uint32_t number_of(uint32_t command_id) const;
   void start_command();
   void record_key(const redis::Command& command, std::string_view key, RedisCommand& pending);
@@ -142,6 +144,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   // that buffer must not change meanwhile.
   bool has_parsed_command_ = false;
   bool awaits_turn_ = false;
+  size_t scripts_in_flight_ = 0;
   uint64_t last_slice_us_ = 0;
   enum class KeyCounts : uint8_t { kNotRequested, kRequested, kAvailable };
   KeyCounts key_counts_ = KeyCounts::kNotRequested;  // for that command, if it is INFO

@@ -158,6 +158,20 @@ class ClusterTest(RedisTest):
         # A blocked node would have answered all scripts by now.
         self.assertLess(self.nodes[0].metric("vordb_request_duration_seconds_count", 'operation="redis_write"'), 50)
 
+    def test_a_burst_of_scripts_waits_in_the_sockets(self):
+        (client,) = self.start(1, "--shards", 1, "--max-requests-in-flight", 32)
+        client.call("SET", "k", 1)
+        senders = [self.connect(self.nodes[0].redis_port) for _ in range(24)]
+        for sender in senders:
+            sender.pipeline([["GET", "k"]] * 50)  # small replies allow a deep pipeline
+        self.nodes[0].process.send_signal(signal.SIGSTOP)
+        for number, sender in enumerate(senders):
+            sender.socket.sendall(b"".join(encode("EVAL", "for i = 1, 5e5 do end return 1", 1, f"{number}.{i}")
+                                           for i in range(24)))
+        self.nodes[0].process.send_signal(signal.SIGCONT)
+        senders[0].read()
+        self.assertLess(self.nodes[0].metric("vordb_queued_requests"), 32)
+
     def test_rename_loses_no_concurrent_write(self):
         a, b, _ = self.start()
         added = itertools.count()
