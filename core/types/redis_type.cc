@@ -328,12 +328,17 @@ class RedisType final : public DataType {
     return counter_type().can_drop(entry, stability);
   }
 
-  // For the expiry entry, this depends on the rest of the key, which the caller may lack.
+  // No owner drops a header entry that visible data depends on.
   bool may_be_dropped(crdt::EntryKind kind, const crdt::Entry& entry, const KeyState& key,
                       Hlc time) const override {
-    if (kind == crdt::EntryKind::kRedisString) return crdt::can_drop_register(entry, time);
+    if (kind == crdt::EntryKind::kRedisString)
+      return crdt::can_drop_register(entry, time) && !KeyView(key, time.ms()).has_string_value();
     if (kind == crdt::EntryKind::kRedisCounter) return crdt::can_drop_counter(entry, time);
-    return kind == crdt::EntryKind::kRedisExpiry && !KeyView(key, time.ms()).has_pending_expiry();
+    if (kind != crdt::EntryKind::kRedisExpiry) return false;
+    const KeyView view(key, time.ms());
+    const bool applies_to_data =
+        view.exists() && !entry.live.empty() && view.instance() < entry.live.back().payload.hlc;
+    return !view.has_pending_expiry() && !applies_to_data;
   }
 
   std::optional<Hlc> key_due_time(const KeyState& header) const override {

@@ -105,8 +105,7 @@ TaskStatus Merger::merge(KeyTask& task, TaskInput input) {
   // restart or by its removal from the cluster, after which its messages are rejected (D8).
   if (is_retired(merge.from, vnode.status.fence, turn.configuration)) return TaskStatus::kFinished;
   vnode.time.observe(merge.hlc, turn.env.clock.now());
-  const bool has_conflict =
-      merge.is_repair && !is_bucket_dropped && discard_unexplained_entries(task, type);
+  const bool has_conflict = !is_bucket_dropped && discard_conflicts(task, type);
 
   // 3. Add its dots to the vnode clock and the log. The merge needs the earlier base: with the new
   // one, the local entries would appear to have seen and removed the arriving writes.
@@ -133,8 +132,60 @@ TaskStatus Merger::merge(KeyTask& task, TaskInput input) {
 }
 
 // An incomplete vnode lacks dots that are in no log, so their effects arrive without them.
-bool Merger::discard_unexplained_entries(KeyTask& task, const types::DataType& type) {
+bool Merger::discard_conflicts(KeyTask& task, const types::DataType& type) {
   if (!vnode.status.is_complete) return false;
+  const MergeTask& merge = std::get<MergeTask>(task.action);
+  bool has_conflict = merge.snapshot_session_id == 0 && discard_unfounded_deletions(task, type);
+  if (merge.is_repair) has_conflict |= discard_unexplained_entries(task, type);
+  vnode.needs_scrub |= has_conflict;
+  return has_conflict;
+}
+
+// No mutation removes a string or an expiration time that is in effect without leaving a successor.
+// The dots of the update therefore cannot explain such a removal, although they are new.
+bool Merger::discard_unfounded_deletions(KeyTask& task, const types::DataType& type) {
+  MergeTask& merge = std::get<MergeTask>(task.action);
+  const auto is_new = [&](const KeyEntry& remote, const crdt::LiveDot& live) {
+    const Entry& local = types::entry_or_empty(task.load.state, remote.subkey);
+    return !vnode.clock.contains(live.dot) && !local.find(live.dot) &&
+           !local.context.covers(live.dot);
+  };
+  const auto is_lost = [&](const KeyEntry& remote) {
+    const bool is_meta = remote.subkey == crdt::meta_subkey();
+    if (!is_meta && remote.subkey != crdt::kStringSubkey && remote.subkey != crdt::kExpirySubkey)
+      return false;
+    const Entry* local = task.load.state.find(remote.subkey);
+    if (!local ||
+        std::ranges::any_of(remote.entry->live, [&](auto& live) { return is_new(remote, live); }))
+      return false;
+    crdt::EntryKind kind;
+    crdt::parse_kind(remote.subkey, &kind);
+    const Hlc now = std::max(merge.hlc, vnode.time.at(turn.env.clock.now()));
+    const crdt::EntryWithBase sender{*remote.entry, merge.base};
+    return std::ranges::any_of(local->live, [&](const crdt::LiveDot& live) {
+      return sender.has_seen(live.dot) && !remote.entry->find(live.dot) &&
+             (is_meta ? live.payload.expires_at_ms > now.ms()
+                      : !type.may_be_dropped(kind, *local, task.load.state, now));
+    });
+  };
+  const auto lost = std::ranges::find_if(merge.entries, is_lost);
+  if (lost == merge.entries.end()) return false;
+  // A client's removal from a set or counter carries the expiration time without depending on it.
+  const bool affects_data =
+      lost->subkey != crdt::meta_subkey() || std::ranges::any_of(merge.dots, &LoggedDot::is_purge);
+  for (KeyEntry& remote : merge.entries) {
+    const bool adds_data = std::ranges::any_of(remote.entry->live, [&](const crdt::LiveDot& live) {
+      return is_new(remote, live) && !live.payload.is_tombstone;
+    });
+    if (adds_data || (!affects_data && &remote != &*lost)) continue;
+    // The entry stays in the update, so that its dot is settled (D5). A gap would stop the stable
+    // time, and with it the scrub that repairs the sender.
+    remote.entry = std::make_shared<Entry>(types::entry_or_empty(task.load.state, remote.subkey));
+  }
+  return true;
+}
+
+bool Merger::discard_unexplained_entries(KeyTask& task, const types::DataType& type) {
   MergeTask& merge = std::get<MergeTask>(task.action);
   std::vector<std::string_view> explained;
   for (const LoggedDot& logged : merge.dots) {
@@ -154,7 +205,6 @@ bool Merger::discard_unexplained_entries(KeyTask& task, const types::DataType& t
            crdt::is_undone(kind, {*local, base},
                            crdt::merge(kind, {*local, base}, {*remote.entry, merge.base}));
   });
-  vnode.needs_scrub |= discarded != 0;
   return discarded != 0;
 }
 

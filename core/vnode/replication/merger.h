@@ -42,9 +42,14 @@ class Merger : Component {
   TaskStatus merge(KeyTask& task, TaskInput input);
 
  private:
+  // Applies the next two functions, and requests a scrub if either finds a conflict.
+  bool discard_conflicts(KeyTask& task, const types::DataType& type);
   // Removes the entries from the update that would undo a local write without a mutation that
   // explains it (D24). Returns whether there were any.
   bool discard_unexplained_entries(KeyTask& task, const types::DataType& type);
+  // Cancels the deletions of the update if they are based on a string or an expiration time that
+  // the sender has lost or reverted (D24). Returns whether that is the case.
+  bool discard_unfounded_deletions(KeyTask& task, const types::DataType& type);
   void add_dots(const KeyTask& task, bool is_bucket_dropped);
   types::DataType::Replacements merge_entries(const KeyTask& task,
                                               const crdt::VersionVector& base_before);

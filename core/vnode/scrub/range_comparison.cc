@@ -6,6 +6,7 @@
 
 #include "core/base/fingerprint.h"
 #include "core/crdt/merge.h"
+#include "core/crdt/set.h"
 #include "core/storage/record_keys.h"
 
 namespace vordb::vnode {
@@ -97,6 +98,8 @@ std::optional<size_t> Difference::find_majority() const {
 // Without contexts, a merge removes only the writes that others supersede.
 bool Difference::can_replace(size_t owner, size_t source, crdt::EntryKind kind) const {
   if (!copies[source] || !copies[owner]) return copies[source] != nullptr;
+  if (kind == crdt::EntryKind::kMeta)  // a renewal never lowers the expiration time
+    return crdt::meta_expiry_ms(*copies[owner]) <= crdt::meta_expiry_ms(*copies[source]);
   const crdt::Entry replaced{.live = copies[owner]->live}, kept{.live = copies[source]->live};
   const crdt::VersionVector no_base;
   const crdt::Entry merged = crdt::merge(kind, {replaced, no_base}, {kept, no_base});

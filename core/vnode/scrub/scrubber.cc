@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "core/base/fingerprint.h"
@@ -233,6 +234,7 @@ absl::Status Scrubber::add_key(std::span<const Record> records, const ScrubTask&
   const Bucket* bucket = nullptr;
   EntryName name;
   KeyState state;
+  std::vector<std::tuple<std::string_view, crdt::EntryKind, SharedEntry>> replicated;
   for (const Record& record : records) {
     const std::string_view raw = std::string_view(record.key).substr(kTablePrefixBytes);
     const auto entry = std::make_shared<crdt::Entry>();
@@ -245,9 +247,11 @@ absl::Status Scrubber::add_key(std::span<const Record> records, const ScrubTask&
     bucket = turn.configuration.bucket(name.bucket);
     if (!bucket) return absl::OkStatus();
     if (bucket->is_redis() && has_begin) state.set(name.subkey, entry);
-    if (name.subkey == crdt::kSummarySubkey || entry->live.empty() ||
-        types::data_type(*bucket).may_be_dropped(kind, *entry, state, task.hlc))
-      continue;
+    if (name.subkey != crdt::kSummarySubkey && !entry->live.empty())
+      replicated.emplace_back(raw, kind, entry);
+  }
+  for (const auto& [raw, kind, entry] : replicated) {
+    if (types::data_type(*bucket).may_be_dropped(kind, *entry, state, task.hlc)) continue;
     const uint64_t hash = entry_name_hash(raw);
     copy.contents[hash] = content_hash(raw, *entry);
     if (std::binary_search(task.wanted.begin(), task.wanted.end(), hash))

@@ -315,9 +315,13 @@ void KeyWriter::purge(const KeyView& now, const KeyView& stable, std::string_vie
   }
   if (stable.is_expiry_abandoned()) delete_expiry();
   if (!editor_.has_changes()) return;
-  for (const std::string_view reason : {crdt::kStringSubkey, crdt::kExpirySubkey}) {
-    if (state().find(reason)) editor_.attach(reason);
-  }
+  const Entry* string = state().find(crdt::kStringSubkey);
+  if (string) editor_.attach(crdt::kStringSubkey);
+  // The string's own expiration time applies only if there is no expiry entry, so the absence of
+  // that entry is a reason too (D24).
+  if (state().find(crdt::kExpirySubkey) ||
+      (string && !string->live.empty() && string->live.back().payload.expires_at_ms != 0))
+    editor_.attach(crdt::kExpirySubkey);
   if (winner) editor_.attach(*winner);
 }
 
