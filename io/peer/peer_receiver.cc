@@ -88,8 +88,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
                               self->receiver_->shared->counters.bytes_received += bytes;
                               if (!self->closing_) self->process_batches();
                               // Sending the handshake slowly does not extend its deadline.
-                              if (self->handshake_done_ && !self->closing_)
-                                self->last_received_us_ = steady_us();
+                              if (self->handshake_done_ && !self->closing_) self->record_progress();
                               if (self->closing_) self->in_.release();
                               if (!self->closed_) self->read();
                             });
@@ -116,6 +115,15 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   }
 
  private:
+  // On a slow link, the peer's pings can wait behind one batch for longer than its timeout. Any
+  // data therefore counts as a ping.
+  void record_progress() {
+    last_received_us_ = steady_us();
+    const uint64_t interval_us = receiver_->shared->options.ping_interval_ms * 1000;
+    if (!closed_ && out_.empty() && last_received_us_ > last_response_us_ + interval_us)
+      respond(empty_batch());
+  }
+
   void on_first_byte(bool uses_tls) {
     const SharedPeerState& shared = *receiver_->shared;
     if (uses_tls && !shared.security.is_enabled()) {
@@ -293,6 +301,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   }
 
   void respond(const std::string& bytes) {
+    last_response_us_ = steady_us();
     out_ += bytes;
     if (!write_active_) write();
   }
@@ -326,6 +335,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
   std::string out_;
   std::string writing_;
   uint64_t last_received_us_;
+  uint64_t last_response_us_ = 0;
   bool handshake_done_ = false;
   bool write_active_ = false;
   bool preparing_report_ = false;

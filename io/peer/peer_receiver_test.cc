@@ -3,7 +3,9 @@
 
 #include <doctest/doctest.h>
 
+#include <chrono>
 #include <string>
+#include <thread>
 
 #include "io/testing/peer_fixture.h"
 
@@ -155,6 +157,19 @@ TEST_CASE("peer receiver: a silent connection is closed") {
   RawClient silent(side.port);
   CHECK(silent.read_to_end() == "");
   CHECK(side.thread.evaluate<size_t>([&] { return side.receiver->connection_count(); }) == 0);
+}
+
+TEST_CASE("peer receiver: a batch that arrives slowly is answered like pings") {
+  PeerOptions options;
+  options.ping_interval_ms = 20;
+  TestReceiver side(options);
+  RawClient client(side.port);
+  complete_handshake(client);
+  for (const char byte : batch(2, delta_message(5, 100)).substr(0, 3)) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(2 * options.ping_interval_ms));
+    client.send(std::string(1, byte));
+    REQUIRE(client.read(kPeerHeaderBytes) == empty_batch());
+  }
 }
 
 TEST_CASE("peer receiver: replies to pings do not pile up") {
