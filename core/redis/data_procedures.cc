@@ -186,7 +186,9 @@ Task sample_with_repetition(Job& job, Arguments args, uint64_t count) {
     co_return job.out().error(Job::kReplyLimitError);
   CombinedReply result(job);
   ArgumentList smaller(args.begin(), args.end());
-  for (uint64_t chunk = smaller_chunk(count); count > 0 && !result.has_failed();) {
+  uint64_t chunk = std::min<uint64_t>(smaller_chunk(count), kMaxRepeatedSamples / 5);
+  while (count > 0 && !result.has_failed()) {
+    co_await job.yield();
     chunk = std::min(chunk, count);
     const std::string negated = "-" + std::to_string(chunk);
     smaller[2] = negated;

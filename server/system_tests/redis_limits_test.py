@@ -246,6 +246,13 @@ class ConnectionTest(LimitTest):
 
 
 class DataTest(LimitTest):
+    def test_a_large_sample_with_repetition_is_split(self):
+        client = self.start()
+        client.call("SADD", "s", "a")
+        self.assertEqual(client.call("SRANDMEMBER", "s", -120_001), [b"a"] * 120_001)
+        self.assertEqual(client.call("SRANDMEMBER", "absent", -10**15), [])
+        self.assertRegex(str(transaction(client, *[["SRANDMEMBER", "s", -30_000]] * 2))[:100], "^EXECABORT")
+
     def test_commands_on_many_large_fields(self):
         client = self.start()
         fields, value = [b"%d" % number for number in range(900)], b"v" * 40_000

@@ -35,7 +35,11 @@ struct RunContext {
   std::string_view page_end = {};    // the subkey at which the next page starts; empty: last page
   ScriptRunner* scripts = nullptr;   // required if a command is a script
   int64_t scan_steps = 0;            // the work of the request's SSCAN and HSCAN commands so far
+  uint64_t repeated_samples = 0;     // the members that it has picked with repetition, if read-only
 };
+
+// No budget sums the work of the reads in a turn, so the session splits a larger sample.
+inline constexpr uint64_t kMaxRepeatedSamples = 50'000;
 
 // One invocation of a command on one key; the argument of the function that implements it.
 struct KeyCall {

@@ -167,6 +167,8 @@ void random_members(KeyCall& call) {
       repeats ? call.key.members() : pick_members(call, uint64_t(*count));
   if (!has_count) return members.empty() ? call.out.null() : call.out.bulk(name_of(members[0]));
   const uint64_t total = repeats && !members.empty() ? uint64_t(-*count) : members.size();
+  if (repeats && !call.writer) call.context.repeated_samples += total;
+  if (call.context.repeated_samples > kMaxRepeatedSamples) return;  // the request is rejected
   const bool has_values = call.args.size() == 4;
   call.out.array(has_values && !call.out.is_resp3() ? 2 * total : total);
   for (uint64_t i = 0; i < total && call.out.bytes() <= kMaxKeyReplyBytes; ++i) {
