@@ -38,8 +38,10 @@ bool awaits_handover(const vnode::Vnode& vnode, const vnode::Turn& turn) {
     return roles.home.node != 0 && turn.is_available(roles.home.node) &&
            !vnode.features().home.is_released(roles.home);
   }
-  return std::any_of(roles.owners.begin(), roles.owners.end(), [&](NodeNumber owner) {
-    return contains(roles.site_peers, owner) && turn.is_available(owner);
+  // A pending owner can take over once it has copied the partition.
+  return std::any_of(roles.site_peers.begin(), roles.site_peers.end(), [&](NodeNumber peer) {
+    return (contains(roles.owners, peer) || contains(roles.next_owners, peer)) &&
+           turn.is_available(peer);
   });
 }
 

@@ -205,6 +205,17 @@ class OperationsTest(RedisTest):
         self.assertEqual(self.nodes[0].process.wait(), 7)
         self.stop(self.nodes[1])
 
+    def test_a_stopping_node_waits_until_a_replacement_has_copied_its_data(self):
+        client = self.start(2, "--shutdown-delay-ms", 0, "--handoff-mb-per-s", 1)[0]
+        self.send(client, [["SET", number, os.urandom(20_000)] for number in range(300)])
+        self.nodes[0].cli("check", "--wait")
+        self.stop(self.nodes[1])
+        self.nodes[1].flags.append("--fresh-start")
+        self.nodes[1].start()
+        self.nodes[1].wait_until_ready()
+        self.stop(self.nodes[0])
+        self.assertEqual(self.connect(self.nodes[1].redis_port).call("EXISTS", *range(300)), 300)
+
     def test_stopping_the_whole_cluster_is_not_a_failure(self):
         self.start_with_homes(5)
         for node in self.nodes:
