@@ -16,6 +16,7 @@
 #include "core/cluster/identity/outsiders.h"
 #include "core/cluster/join/join_driver.h"
 #include "core/cluster/liveness/liveness.h"
+#include "core/env/marks.h"
 #include "core/env/membership_knobs.h"
 
 namespace vordb::cluster {
@@ -353,6 +354,7 @@ void Commands::run_flushes(Context& ctx) {
     } else if (is_awaited) {
       flushes_.push_back(std::move(flush));
     } else {
+      ctx.env.mark(Mark::kFlushLacksMember);
       respond({Requester::Kind::kClient, flush.change.op, flush.change.shard},
               ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                           "replacing the database would delete the later writes of these "

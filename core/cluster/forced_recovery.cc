@@ -14,6 +14,7 @@
 #include "core/cluster/identity/handshakes.h"
 #include "core/cluster/identity/outsiders.h"
 #include "core/cluster/join/join_driver.h"
+#include "core/env/marks.h"
 #include "proto/cluster.pb.h"
 
 namespace vordb::cluster {
@@ -67,6 +68,7 @@ std::optional<pb::ForceReport> execute_force_request(const pb::ForceRequest& req
   if (forced.ok() && forced->is_member(ctx.self()) && forced->ring_size == ctx.config().ring_size &&
       forced->member(ctx.self())->nonce == request.member_nonce()) {
     ctx.log(LogLevel::kWarning, "installing the configuration of a forced recovery");
+    ctx.env.mark(Mark::kInstallForcedConfiguration);
     ctx.config_log.install(std::make_shared<const Configuration>(*std::move(forced)), ctx);
   }
   return std::nullopt;
@@ -168,6 +170,7 @@ std::optional<ClientError> ForcedRecovery::check_reports(const Configuration& la
     nodes.push_back(node);
     is_intact &= survivor.configuration->cluster_id == latest.cluster_id && !survivor.is_superseded;
   }
+  if (!is_intact) ctx.env.mark(Mark::kRepeatForcedRecovery);
   // A single node may be forced to end its displacement (C37).
   if (!is_intact || nodes.size() == 1 || !has_acceptor_majority(latest, nodes)) return std::nullopt;
   return force_conflict("the cluster has not lost its majority, because the survivors form one",

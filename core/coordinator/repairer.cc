@@ -5,6 +5,7 @@
 #include "core/base/assert.h"
 #include "core/coordinator/reader.h"
 #include "core/coordinator/writer.h"
+#include "core/env/marks.h"
 
 namespace vordb::coordinator {
 
@@ -89,6 +90,7 @@ bool Repairer::try_check_removals(OpId op, MergedResponses& merged) {
     quorum.subkeys.push_back(entry.subkey);
   }
   if (contestants == 0) return false;
+  turn.env.mark(Mark::kCheckRemoval);
   quorum.removal_check =
       Box<RemovalCheck>({contestants, std::vector<OwnerMask>(quorum.sets.nodes.size())});
   quorum.stage = Stage::kWritingBack;
@@ -113,6 +115,7 @@ void Repairer::handle_conflict(OpId op, OwnerMask rejector, OwnerMask sender) {
     return;
   quorum.outvoted_owners |= is_confirmed ? rejector : sender;
   quorum.tried_owners |= quorum.outvoted_owners;
+  turn.env.mark(Mark::kOutvoteOwner);
   Reader(*this).begin_quorum_read(renew_id(op));
 }
 
@@ -171,6 +174,7 @@ void Repairer::check_push_acks(OpId op) {
 }
 
 void Repairer::push_mutation(OpId op) {
+  turn.env.mark(Mark::kPushMutation);
   const RequestState& pending = state_of(op);
   QuorumState& quorum = quorum_of(op);
   KeyPush push;

@@ -16,6 +16,7 @@ enum class VnodeFaultPoint : uint8_t;
 enum class ShardFaultPoint : uint8_t;
 enum class CoordinatorFaultPoint : uint8_t;
 enum class MembershipFaultPoint : uint8_t;
+enum class Mark : uint8_t;  // core/env/marks.h
 
 // A fault point of any kind of actor.
 struct FaultPoint {
@@ -42,6 +43,7 @@ class Buggify {
   virtual ~Buggify() = default;
   // Returns whether the fault point fires this time.
   virtual bool should_fire(FaultPoint fault_point) = 0;
+  virtual void record_mark(Mark) {}
 };
 
 }  // namespace vordb

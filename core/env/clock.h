@@ -18,8 +18,7 @@ class Clock {
   virtual uint64_t monotonic_us() = 0;
 
   // The CPU time of the calling thread in microseconds, to within a few milliseconds. Unlike the
-  // other two, it advances while an event is handled. It only limits Lua scripts, and is not
-  // simulated.
+  // other two, it advances while an event is handled. It only limits Lua scripts.
   virtual uint64_t cpu_us() { return 0; }
 
   Instant now() { return {wall_ms(), monotonic_us()}; }

@@ -26,6 +26,10 @@ struct Env {
   bool buggify(FaultPoint fault_point) const {
     return fault_points != nullptr && fault_points->should_fire(fault_point);
   }
+  // Records that a rare branch was reached (core/env/marks.h).
+  void mark(Mark reached) const {
+    if (fault_points != nullptr) fault_points->record_mark(reached);
+  }
 };
 
 }  // namespace vordb

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
 #include "core/cluster/consensus/config_operations.h"
+#include "core/env/marks.h"
 #include "core/env/vnode_fault_points.h"
 #include "core/vnode/replication/stability_tracker.h"
 
@@ -35,6 +36,7 @@ void Handoff::try_activate(const PeerView& view) {
 // No owner has data, as in a new cluster, so this empty vnode is already a full copy.
 void Handoff::try_start_empty(Hlc min_hlc) {
   if (!vnode.clock.empty() || vnode.is_superseded()) return;
+  if (vnode.roles.peers.empty()) turn.env.mark(Mark::kStartWithoutPeers);
   activate(min_hlc);
   ReplicaStatus& status = mutable_status();
   status.is_complete = status.can_serve_reads = true;
@@ -153,6 +155,7 @@ void Handoff::salvage() {
   open_group().dots.push_back(marker);
   mutable_status().mark_complete();
   ++turn.metrics.replication.salvaged_vnodes;
+  turn.env.mark(Mark::kSalvagePartition);
   turn.env.telemetry.log(
       LogLevel::kError,
       absl::StrCat("partition ", vnode.id.partition, " (n=", vnode.id.n,
@@ -161,6 +164,7 @@ void Handoff::salvage() {
 }
 
 void Handoff::fetch_snapshot() {
+  turn.env.mark(Mark::kFetchSnapshotToDrain);
   for (const NodeNumber node : vnode.roles.receivers) {
     const PeerView* view = vnode.peers.find_current(node, vnode.peer_context(turn.configuration));
     if (view && view->is_complete) return receiver_.maybe_fetch(node);
@@ -192,6 +196,7 @@ void Handoff::maybe_drop() {
   VORDB_ASSERT(!vnode.roles.is_serving(), "only a former owner may erase its replica (C22)");
   CommitGroup& group = open_group();
   group.erases_vnode = true;
+  if (vnode.is_corrupt()) turn.env.mark(Mark::kDropCorruptReplica);
   vnode.lifecycle.begin_drop();
   erase_all(group.batch);
   turn.journal.add_drop(vnode.id);

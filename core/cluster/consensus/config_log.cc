@@ -9,6 +9,7 @@
 #include "core/cluster/consensus/change_errors.h"
 #include "core/cluster/liveness/clock_check.h"
 #include "core/cluster/liveness/liveness.h"
+#include "core/env/marks.h"
 #include "core/env/membership_fault_points.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
@@ -210,6 +211,7 @@ void ConfigLog::receive_update(NodeNumber from, uint64_t epoch,
   absl::StatusOr<Configuration> received = decode_update(update, ctx);
   if (!received.ok()) return;
   if (!can_follow(current, *received)) {
+    ctx.env.mark(Mark::kRejectForkedConfiguration);
     return ctx.log(
         LogLevel::kError,
         absl::StrCat("rejected the configuration of ", current.member(from)->node_id,

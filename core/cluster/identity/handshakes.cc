@@ -8,6 +8,7 @@
 #include "core/cluster/liveness/clock_check.h"
 #include "core/cluster/liveness/liveness.h"
 #include "core/cluster/node/records.h"
+#include "core/env/marks.h"
 #include "core/env/vnode_knobs.h"
 
 namespace vordb::cluster {
@@ -22,6 +23,7 @@ ProcessRecord sender_process(const pb::Heartbeat& heartbeat) {
 }
 
 void mark_clone(const std::string& other_address, Context& ctx) {
+  ctx.env.mark(Mark::kDetectClone);
   ctx.log(
       LogLevel::kError,
       absl::StrCat("this disk is a stale clone: member ", ctx.options().node_id, " has served at ",

@@ -10,6 +10,7 @@
 #include "core/cluster/identity/handshakes.h"
 #include "core/cluster/liveness/liveness.h"
 #include "core/cluster/node/records.h"
+#include "core/env/marks.h"
 
 namespace vordb::cluster {
 
@@ -199,6 +200,7 @@ void Outsiders::tick(Context& ctx) {
 void Outsiders::displace(std::string other_node, Context& ctx) {
   VORDB_ASSERT(displaced_by_.empty() && !other_node.empty(), "displaced twice, or by no node");
   displaced_by_ = std::move(other_node);
+  ctx.env.mark(Mark::kDisplaceNode);
   publish_displacement(LogLevel::kError, ctx);
 }
 

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/cluster/liveness/liveness.h"
+#include "core/env/marks.h"
 
 namespace vordb::cluster {
 
@@ -119,6 +120,7 @@ void ClockCheck::set_quarantined(bool is_quarantined, Context& ctx) const {
                          "requests on its own");
   }
   const uint64_t now_us = ctx.now_us();
+  ctx.env.mark(Mark::kQuarantineNode);
   const int64_t lead_ms =
       clock_offset_ms({monitor_.hlc_ms(now_us), now_us}) - *monitor_.cluster_offset_ms();
   ctx.log(

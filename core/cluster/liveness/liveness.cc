@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/cluster/config/acceptors.h"
 #include "core/cluster/liveness/clock_check.h"
+#include "core/env/marks.h"
 #include "core/env/membership_fault_points.h"
 #include "core/env/membership_knobs.h"
 
@@ -138,6 +139,7 @@ void Liveness::update_own_health(std::vector<NodeNumber> offline_nodes, Context&
   }
   if (health == health_) return;
   if (health.disk_stalled && !health_.disk_stalled) {
+    ctx.env.mark(Mark::kDiskStalled);
     ctx.log(LogLevel::kError,
             absl::StrCat("the disk is stalled: an operation has been pending for ",
                          backlog.age_us / 1000,

@@ -8,6 +8,7 @@
 #include "core/cluster/identity/handshakes.h"
 #include "core/cluster/join/join_driver.h"
 #include "core/cluster/liveness/liveness.h"
+#include "core/env/marks.h"
 
 namespace vordb::cluster {
 
@@ -152,6 +153,7 @@ void Handover::advance_stop(std::span<const ShardReport> reports, Context& ctx) 
 
 void Handover::finish_stop(const char* failure, Context& ctx, ErrorCode code) {
   ctx.handshakes.store_handover(/*is_complete=*/failure == nullptr, ctx);
+  if (failure) ctx.env.mark(Mark::kHandoverFails);
   std::optional<ClientError> error;
   if (failure) error = ClientError{code, Outcome::kUnknown, failure, ""};
   respond(std::exchange(stop_, std::nullopt)->requester, std::move(error), ctx);

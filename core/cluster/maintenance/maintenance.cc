@@ -11,6 +11,7 @@
 #include "core/cluster/join/join_driver.h"
 #include "core/cluster/liveness/liveness.h"
 #include "core/cluster/maintenance/automatic_changes.h"
+#include "core/env/marks.h"
 #include "core/env/membership_fault_points.h"
 #include "core/env/membership_knobs.h"
 #include "core/storage/codec.h"
@@ -163,6 +164,7 @@ void Maintenance::report_blocked_moves(Context& ctx) {
   for (const NodeNumber node : blocking) names.push_back(ctx.config().member(node)->node_id);
   const std::string problem =
       "partition moves are blocked by unreachable members: " + absl::StrJoin(names, ", ");
+  ctx.env.mark(Mark::kMovesBlocked);
   const std::string hint = "start them, or remove them with `vordb-cli cluster remove`";
   ctx.log(LogLevel::kWarning, absl::StrCat(problem, "; ", hint));
   ctx.config_log.reject_leaves(

@@ -2,6 +2,8 @@
 
 #include <climits>
 
+#include "core/env/marks.h"
+
 namespace vordb::coordinator {
 
 namespace {
@@ -39,6 +41,7 @@ NodeNumber HomeRoute::choose(const OwnerSets& sets, PlacementId placement, const
     reset();
   } else if ((sets.bit(executor_) & stale_) != 0) {
     role_ = HomeRole::kLastResort;
+    turn.env.mark(Mark::kLastResortExecutor);
   } else {
     role_ = executor_ == home ? HomeRole::kHome : HomeRole::kFallback;
   }

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "core/env/marks.h"
 #include "core/storage/codec.h"
 #include "core/wire/peer_wire.h"
 #include "proto/peer.pb.h"
@@ -61,6 +62,7 @@ SharedEntry Component::decode(const Record& record, absl::Status* status) {
 void Component::check_corruption(const absl::Status& status) {
   if (!absl::IsDataLoss(status) || vnode.is_corrupt()) return;
   vnode.lifecycle.mark_corrupt();
+  turn.env.mark(Mark::kDetectCorruption);
   turn.env.telemetry.log(
       LogLevel::kError,
       "partition " + std::to_string(vnode.id.partition) + " (n=" + std::to_string(vnode.id.n) +
@@ -92,6 +94,7 @@ bool Component::is_too_far_ahead(NodeNumber from, Hlc sent) const {
   const uint64_t limit_ms =
       own.ms() + NodeOptions::hlc_tolerance_ms(turn.options.max_clock_drift_ms);
   if (sent.ms() <= limit_ms) return false;
+  turn.env.mark(Mark::kIgnoreFutureTimestamp);
   const Configuration& configuration = turn.configuration;
   const std::vector<NodeNumber>& owners =
       configuration.partition(vnode.id, vnode.roles.site).owners;

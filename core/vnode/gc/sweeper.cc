@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/env/marks.h"
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/types/collection.h"
@@ -111,6 +112,7 @@ void Sweeper::discard_expired_value(KeyTask& task, const types::DataType& type) 
   if (!entry || entry->live.back().payload.value.size() < kMinDiscardedBytes ||
       !is_stable_time_blocked())
     return;
+  turn.env.mark(Mark::kDiscardExpiredValue);
   crdt::Entry rest = *entry;
   rest.live.back().payload.value = std::string();
   rest.live.back().payload.is_tombstone = true;
@@ -185,6 +187,7 @@ std::optional<std::string> Sweeper::purge_page(KeyTask& task, const types::DataT
   const types::Stamp stamp = changes.next_stamp(now);
   types::Edit edit = type.purge(KeyLoader::loaded_key(task), stamp, vnode.stable_time.local);
   if (!edit.changes.empty()) changes.replicate(task, changes.commit(task, type, edit, stamp));
+  if (edit.resume_after) turn.env.mark(Mark::kPurgeInSeveralPages);
   return std::move(edit.resume_after);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/env/marks.h"
 #include "core/env/vnode_knobs.h"
 
 namespace vordb::vnode {
@@ -44,6 +45,7 @@ std::optional<ClientError> HomeBarrier::check_home() {
       1000 * std::min(turn.options.write_quorum_timeout_ms, turn.options.read_quorum_timeout_ms);
   if (barrier.is_planned && waited_us < timeout_us / 2) return home_not_ready();
   barrier.has_redirected = true;
+  turn.env.mark(Mark::kHomeRefersCommand);
   return lacks_writes();
 }
 
@@ -51,6 +53,7 @@ std::optional<ClientError> HomeBarrier::check_home() {
 std::optional<ClientError> HomeBarrier::check_fallback(HomeRole role,
                                                        uint64_t partition_version) const {
   if (partition_version != vnode.roles.partition_version) return home_not_ready();
+  if (is_reconnecting()) turn.env.mark(Mark::kFallbackAfterPause);
   // After a pause, the vnode has yet to learn which writes it has missed.
   if (is_reconnecting()) return role == HomeRole::kFallback ? lacks_writes() : home_not_ready();
   if (role == HomeRole::kFallback && (is_stale_ || !has_full_copy())) return lacks_writes();

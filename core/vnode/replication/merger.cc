@@ -8,6 +8,7 @@
 #include "core/base/assert.h"
 #include "core/base/sort_unique.h"
 #include "core/crdt/merge.h"
+#include "core/env/marks.h"
 #include "core/storage/codec.h"
 #include "core/vnode/common/change_writer.h"
 #include "core/vnode/common/key_loader.h"
@@ -55,6 +56,7 @@ absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& p
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   MergeTask merge = prototype;
   const bool is_disk_full = turn.env.disk.free_space() == FreeSpace::kVeryLow;
+  if (is_disk_full) turn.env.mark(Mark::kMergeIntoFullDisk);
   for (const pb::KeyEntry& e : update.entries()) {
     auto entry = std::make_shared<Entry>();
     crdt::EntryKind kind;
@@ -205,6 +207,7 @@ bool Merger::discard_unexplained_entries(KeyTask& task, const types::DataType& t
            crdt::is_undone(kind, {*local, base},
                            crdt::merge(kind, {*local, base}, {*remote.entry, merge.base}));
   });
+  if (discarded != 0) turn.env.mark(Mark::kRepairConflict);
   return discarded != 0;
 }
 
@@ -222,6 +225,7 @@ void Merger::add_dots(const KeyTask& task, bool is_bucket_dropped) {
     if (!has_all_entries || vnode.clock.contains(logged.dot)) continue;
     if (is_bucket_dropped) {
       ChangeWriter(*this).add_noop_dot(logged.dot);
+      turn.env.mark(Mark::kMergeForDroppedBucket);
       continue;
     }
     ChangeWriter(*this).add_remote_dot(logged.dot);

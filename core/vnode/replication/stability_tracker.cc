@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/env/marks.h"
 #include "core/env/vnode_fault_points.h"
 
 namespace vordb::vnode {
@@ -27,6 +28,7 @@ void StabilityTracker::merge_fence(const Fence& fence) {
   if (!vnode.is_superseded() || !vnode.status.is_activated) return;
   // This node runs from a cloned disk or a restored backup, and must not serve.
   mutable_status().is_activated = false;
+  turn.env.mark(Mark::kVnodeSuperseded);
   turn.env.telemetry.log(
       LogLevel::kError,
       "peers report a newer process of this node, so its disk is a clone or backup; "

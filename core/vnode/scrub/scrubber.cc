@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "core/base/fingerprint.h"
+#include "core/env/marks.h"
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
@@ -390,6 +391,7 @@ void Scrubber::resolve(const Difference& difference) {
   if (!repairs_locally) vnode.watched_entries.erase(entry_name_hash(difference.name));
   turn.metrics.scrub.differences += !run.range.is_recheck;
   if (state == State::kRepaired) return;  // repair() records it, if it succeeds
+  turn.env.mark(Mark::kScrubLeavesDifference);
   run.has_left_difference = true;
   record_finding(name.bucket, name.key, state, std::move(deviating));
 }
@@ -415,6 +417,7 @@ TaskStatus Scrubber::repair(KeyTask& task) {
       {repair.subkey, repair.before, std::make_shared<const crdt::Entry>(std::move(after))});
   ChangeWriter(*this).store(task, types::data_type(*bucket), edit);
   ++turn.metrics.scrub.repairs;
+  turn.env.mark(Mark::kScrubRepair);
   record_finding(task.bucket, task.key, ScrubFinding::State::kRepaired, {vnode.self.node});
   return TaskStatus::kFinished;
 }
@@ -468,6 +471,7 @@ TaskStatus Scrubber::recount(KeyTask& task, ReadResult* read_result) {
 
 // Rewrites the whole header, which the cache may lack, and queues the key for garbage collection.
 void Scrubber::store_summary(KeyTask& task) {
+  turn.env.mark(Mark::kRecountSummary);
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   if (!bucket) return;
   const RecountTask& recount = std::get<RecountTask>(task.action);

@@ -11,6 +11,7 @@
 
 #include "core/base/assert.h"
 #include "core/crdt/merge.h"
+#include "core/env/marks.h"
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
@@ -278,6 +279,7 @@ void SnapshotReceiver::finish() {
   CommitGroup& group = open_group();
   if (vnode.status.is_complete) keep_unexplained_entries(tail);
   if (tail.is_partial) {
+    turn.env.mark(Mark::kMergePartialSnapshot);
     state_.partial_copies_[source] = vnode.roles.partition_version;
   } else if (!vnode.status.is_complete) {
     mutable_status().mark_complete();
@@ -325,6 +327,7 @@ void SnapshotReceiver::keep_unexplained_entries(SnapshotTail& tail) {
                kind, *entry, header == tail.redis_keys.end() ? KeyState{} : header->second, now);
   });
   vnode.needs_scrub |= kept != 0;
+  if (kept != 0) turn.env.mark(Mark::kSnapshotConflict);
 }
 
 // Goes backwards, so that removals from a large Redis key do not move its remaining entries.
@@ -341,6 +344,7 @@ void SnapshotReceiver::merge_local_only_entries(SnapshotTail& tail,
     Entry after = crdt::merge(kind, {*entry, base_before}, {kAbsent, tail.base});
     after.context.remove_covered(base_after);
     if (after == *entry || !bucket) continue;
+    turn.env.mark(Mark::kSnapshotRemovesEntry);
     const types::DataType& type = types::data_type(*bucket);
     KeyState single_entry{{KeyEntry{std::string(name.subkey), entry}}};
     KeyState& state = type.layout() == types::Layout::kHeaderAndMembers
@@ -372,6 +376,7 @@ void SnapshotReceiver::add_logged_dots(const SnapshotTail& tail) {
 
 void SnapshotReceiver::abort_session() {
   state_.has_aborted_ = true;
+  turn.env.mark(Mark::kAbortSnapshot);
   turn.background_limits.release_transfer(vnode.id);
   state_.incoming_.end();
   --turn.incoming_snapshots;

@@ -5,6 +5,7 @@
 
 #include "core/base/assert.h"
 #include "core/crdt/set.h"
+#include "core/env/marks.h"
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/storage/causal_token.h"
@@ -114,6 +115,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
     if (edit.needs_purge) return purge_expired_key(task, type, hlc);
     // A script has needed more entries, and runs again with them.
     mutate.script = std::move(edit.next_run);
+    turn.env.mark(Mark::kRerunScript);
     if (!pending_read) return write(task, {});
     task.load = {.is_deferred = true};
     vnode.tasks.park(*pending_read, std::move(task));
@@ -341,6 +343,7 @@ std::optional<Hlc> Writer::certain_expiry_time(const KeyMutation& mutation) cons
 TaskStatus Writer::purge_expired_key(KeyTask& task, const types::DataType& type, Hlc hlc) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
   if (!mutate.is_purging) {
+    turn.env.mark(Mark::kPurgeBeforeWrite);
     mutate.is_purging = true;
     return write(task, {});  // loads the first page
   }
