@@ -443,8 +443,9 @@ struct ShardReport {
   // Partitions that this node has handed off: it is listed as a former owner and has no data left.
   std::vector<uint16_t> drained_partitions;
   std::vector<PlacementId> complete_placements = {};  // the vnodes that have a full copy (D16)
-  bool has_data = false;        // some vnode stores data that has not been deleted
-  bool has_corruption = false;  // a vnode or the disk has detected corruption
+  bool has_data = false;          // some vnode stores data that has not been deleted
+  bool has_corruption = false;    // a vnode or the disk has detected corruption
+  bool has_corrupt_move = false;  // a corrupt vnode's partition is moving, and may wait for it
 
   // A quorum change is pending, and every vnode has the writes that preceded it (C40).
   bool has_passed_barrier = false;
@@ -464,8 +465,8 @@ struct ShardReport {
 
   bool operator==(const ShardReport&) const = default;
   VORDB_FIELDS(ShardReport, shard, shards, epoch, is_paused, caught_up_vnodes, drained_partitions,
-               complete_placements, has_data, has_corruption, has_passed_barrier, lags_ms,
-               is_stopping, awaits_handover, is_catching_up, missing_dots, snapshot_bytes,
+               complete_placements, has_data, has_corruption, has_corrupt_move, has_passed_barrier,
+               lags_ms, is_stopping, awaits_handover, is_catching_up, missing_dots, snapshot_bytes,
                home_moves, written_databases)
 };
 

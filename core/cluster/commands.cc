@@ -306,7 +306,8 @@ void execute_command(const ClusterChange& change, Context& ctx) {
     operation.site = change.site;
   }
   operation.accept_loss = change.accept_loss;
-  if (change.kind == Kind::kLeave && operation.node == ctx.self()) ctx.rebuild.set_leaving(false);
+  if (change.kind == Kind::kLeave && operation.node == ctx.self())
+    ctx.rebuild.record_operator_leave();
   submit_request(std::move(operation), operator_of(change), ctx);
 }
 

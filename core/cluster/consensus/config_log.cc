@@ -118,7 +118,7 @@ void ConfigLog::reject_leaves(const ClientError& error, Context& ctx) {
 }
 
 void ConfigLog::apply(ChangeEffects effects, Context& ctx) {
-  if (effects.rebuild_approved) ctx.rebuild.set_leaving(*effects.rebuild_approved);
+  if (effects.rebuild_approved) ctx.rebuild.record_result(*effects.rebuild_approved);
   if (!effects.internal_status.ok())
     ctx.log(LogLevel::kDebug, std::string(effects.internal_status.message()));
   if (effects.abandon_proposal) paxos_->abandon();

@@ -176,8 +176,11 @@ Result leave(NodeNumber node, bool accept_loss, const Configuration& current) {
   return leave_members({&node, 1}, accept_loss, current);
 }
 
-// Two members that leave at the same time could leave a partition with a single owner.
-Result begin_rebuild_leave(NodeNumber node, bool exclusive, const Configuration& current) {
+// Two members that leave at the same time could leave a partition with a single owner. But a move
+// that needs a corrupt replica would never end.
+Result begin_rebuild_leave(const ConfigOperation& operation, const Configuration& current) {
+  const NodeNumber node = operation.node;
+  const bool exclusive = operation.is_exclusive;
   if (!current.is_member(node)) return leave(node, true, current);
   const SiteId site = current.site_of(node);
   for (const Member& m : current.members) {
@@ -188,7 +191,8 @@ Result begin_rebuild_leave(NodeNumber node, bool exclusive, const Configuration&
         absl::StrCat(m.node_id, " is ", to_string(m.status), "; the rebuild must wait"));
   }
   for (const Partition& p : current.partitions) {
-    if (p.sites[site].move_epoch != 0 || (exclusive && !p.draining_owners.empty()))
+    if (p.sites[site].move_epoch != 0 ? exclusive || !operation.blocks_move
+                                      : exclusive && !p.draining_owners.empty())
       return absl::FailedPreconditionError("partitions are moving; the rebuild must wait");
   }
   Result next = leave(node, true, current);  // the node returns as a new member
@@ -391,7 +395,7 @@ Result dispatch_operation(const ConfigOperation& operation, const Configuration&
     case Kind::kLeave:
       return leave(operation.node, operation.accept_loss, current);
     case Kind::kLeaveForRebuild:
-      return begin_rebuild_leave(operation.node, operation.is_exclusive, current);
+      return begin_rebuild_leave(operation, current);
     case Kind::kFinishLeave:
       return finish_leave(operation.node, current);
     case Kind::kMarkDown:

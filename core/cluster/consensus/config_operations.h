@@ -102,6 +102,7 @@ struct ConfigOperation {
   uint64_t nonce = 0;
   bool accept_loss = false;   // proceed even if writes may be lost, or buckets become unusable
   bool is_exclusive = false;  // fail if another member is joining or leaving
+  bool blocks_move = false;   // unless `is_exclusive`, do not wait for the moves to end
   std::string address;
   std::string zone;
   std::string site;
@@ -113,8 +114,8 @@ struct ConfigOperation {
   BucketUpdate bucket_update;
   uint64_t barrier_epoch = 0;  // see try_finish_quorum_changes(); 0: some owner has not passed
   VORDB_FIELDS(ConfigOperation, kind, id, bucket, joiner, node, nonce, accept_loss, is_exclusive,
-               address, zone, site, features, completed_moves, completed_handoffs, home_moves, user,
-               bucket_update, barrier_epoch)
+               blocks_move, address, zone, site, features, completed_moves, completed_handoffs,
+               home_moves, user, bucket_update, barrier_epoch)
 };
 
 // Returns the next configuration, or:

@@ -62,7 +62,7 @@ void store_corruption_flag(bool is_corrupt, Context& ctx) {
   ctx.node.store(std::move(batch), WriteKind::kOther, ctx.env.disk);
 }
 
-void leave_for_rebuild(Context& ctx) {
+void leave_for_rebuild(std::span<const ShardReport> reports, Context& ctx) {
   ConfigOperation operation;
   operation.kind = ConfigOperation::Kind::kLeaveForRebuild;
   operation.node = ctx.self();
@@ -74,6 +74,7 @@ void leave_for_rebuild(Context& ctx) {
     return;
   operation.is_exclusive =
       ctx.rebuild.request_leave(ctx.now_us(), ctx.env.knobs.membership.rebuild_exclusive_us);
+  operation.blocks_move = std::ranges::any_of(reports, &ShardReport::has_corrupt_move);
   ctx.config_log.submit_internal(std::move(operation), ctx);
 }
 
@@ -116,7 +117,7 @@ void Maintenance::tick_rebuild(Context& ctx) {
     case RebuildController::Action::kClearCorruption:
       return store_corruption_flag(false, ctx);
     case RebuildController::Action::kLeave:
-      return leave_for_rebuild(ctx);
+      return leave_for_rebuild(moves_.shard_reports(), ctx);
     case RebuildController::Action::kRejoin:
       return ctx.join.discard_disk("this disk contains corrupt data", ctx);
   }

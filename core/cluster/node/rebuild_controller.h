@@ -30,7 +30,9 @@ class RebuildController {
   RebuildController() = default;  // for decoding a checkpoint
   // `has_corruption`: an earlier process of the node has recorded corruption.
   explicit RebuildController(bool has_corruption)
-      : is_corrupt_(has_corruption), is_leaving_(has_corruption) {}
+      : is_corrupt_(has_corruption),
+        is_leaving_(has_corruption),
+        has_earlier_proposal_(has_corruption) {}
 
   // Returns the action to take now. `found_corruption`: a local vnode has detected corruption.
   Action next_action(const MemberState& state, bool found_corruption) const;
@@ -40,9 +42,11 @@ class RebuildController {
   // deadlock: a leaving member waits until all owners hold its data, which never happens if another
   // owner is corrupt too.
   bool request_leave(uint64_t now_us, uint64_t timeout_us);
-  // Sets whether the member leaves in order to rebuild. False if the proposal was rejected or an
-  // operator requested the leave.
-  void set_leaving(bool leaving) { is_leaving_ = leaving; }
+  // Records the result of that attempt. An earlier process may have had its own attempt approved in
+  // an epoch that this one has yet to learn.
+  void record_result(bool is_approved) { is_leaving_ = is_approved || has_earlier_proposal_; }
+  // Records that an operator has requested the leave, so the member must not rejoin.
+  void record_operator_leave() { is_leaving_ = has_earlier_proposal_ = false; }
 
   // Whether corruption has been recorded.
   bool is_corrupt() const { return is_corrupt_; }
@@ -54,8 +58,10 @@ class RebuildController {
  private:
   bool is_corrupt_;
   bool is_leaving_;
+  bool has_earlier_proposal_;
   uint64_t first_attempt_us_ = 0;  // time of the first attempt to leave
-  VORDB_FIELDS(RebuildController, is_corrupt_, is_leaving_, first_attempt_us_)
+  VORDB_FIELDS(RebuildController, is_corrupt_, is_leaving_, has_earlier_proposal_,
+               first_attempt_us_)
 };
 
 }  // namespace vordb::cluster

@@ -24,7 +24,7 @@ TEST_CASE("rebuild: a corrupt member leaves, and rejoins once it has left") {
   rebuild.set_corrupt(true);
   CHECK(rebuild.next_action(kUp, false) == Action::kLeave);
   rebuild.request_leave(100, kTimeoutUs);
-  rebuild.set_leaving(true);
+  rebuild.record_result(true);
   CHECK(rebuild.next_action(kLeaving, false) == Action::kNone);
   CHECK(rebuild.next_action(kRemoved, false) == Action::kRejoin);
   rebuild.check();
@@ -38,7 +38,9 @@ TEST_CASE("rebuild: the only member keeps its corrupt data") {
 TEST_CASE("rebuild: a member that leaves at an operator's request does not rejoin") {
   RebuildController rebuild(true);
   CHECK(rebuild.next_action(kRemoved, false) == Action::kRejoin);
-  rebuild.set_leaving(false);
+  rebuild.record_result(false);  // the attempt of the earlier process may still succeed
+  CHECK(rebuild.next_action(kRemoved, false) == Action::kRejoin);
+  rebuild.record_operator_leave();
   CHECK(rebuild.next_action(kLeaving, false) == Action::kClearCorruption);
   CHECK(rebuild.next_action(kUp, false) == Action::kLeave);
 }
