@@ -22,6 +22,13 @@ ProcessRecord sender_process(const pb::Heartbeat& heartbeat) {
   return {heartbeat.start_id(), heartbeat.boot(), heartbeat.position()};
 }
 
+ProcessHistory sender_history(const pb::Handshake& handshake) {
+  ProcessHistory history{sender_process(handshake.heartbeat()), from_pb(handshake.last_serving())};
+  for (const pb::ProcessRecord& process : handshake.earlier_serving())
+    history.earlier_serving.push_back(from_pb(process));
+  return history;
+}
+
 void mark_clone(const std::string& other_address, Context& ctx) {
   ctx.env.mark(Mark::kDetectClone);
   ctx.log(
@@ -62,6 +69,12 @@ OpId Handshakes::store_process_history(WriteKind kind, Context& ctx) const {
 const std::string& Handshakes::address_of(const Member& member) const {
   const AcceptedProcess* accepted = peer_processes_.find(member.node);
   return accepted ? accepted->address : member.address;
+}
+
+bool Handshakes::is_from_stale_disk(NodeNumber from, const pb::Handshake& handshake) const {
+  const AcceptedProcess* accepted = peer_processes_.find(from);
+  return accepted && accepted->id != handshake.heartbeat().start_id() &&
+         !descends_from(sender_history(handshake), accepted->last_serving);
 }
 
 void Handshakes::record_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Context& ctx) {
@@ -190,9 +203,7 @@ void Handshakes::receive_from_member(const pb::PeerMessage& message, Context& ct
   if (!handshake.is_clone()) ctx.clock_check.record_heartbeat(from, handshake.heartbeat(), ctx);
 
   // Decide on the member's process, once an echo has verified its address.
-  ProcessHistory history{sender_process(handshake.heartbeat()), from_pb(handshake.last_serving())};
-  for (const pb::ProcessRecord& process : handshake.earlier_serving())
-    history.earlier_serving.push_back(from_pb(process));
+  const ProcessHistory history = sender_history(handshake);
   bool has_changed = false;
   if (handshake.is_clone()) {
     has_changed = peer_processes_.record_clone(from, history.current.id);

@@ -41,6 +41,8 @@ class Handshakes {
   }
   // The verified address of the member, or else its address in the configuration.
   const std::string& address_of(const Member& member) const;
+  // Whether the sender's disk lacks writes that the member is known to have made.
+  bool is_from_stale_disk(NodeNumber from, const pb::Handshake& handshake) const;
   // Persists the fact that the member's process is serving when a heartbeat first shows it.
   void record_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Context& ctx);
 

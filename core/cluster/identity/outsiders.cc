@@ -33,10 +33,12 @@ void report_problem(Outsider& outsider, std::string problem, const Context& ctx)
 }
 
 // Whether this node and the members that it receives messages from are a majority.
-bool reaches_majority(const Context& ctx) {
+bool reaches_majority(const Context& ctx, bool counts_clones = false) {
   std::vector<NodeNumber> reachable = {ctx.self()};
   for (const Member& m : ctx.config().members) {
-    if (ctx.liveness.is_reachable(m.node, ctx)) reachable.push_back(m.node);
+    if (ctx.liveness.is_reachable(m.node, ctx) ||
+        (counts_clones && ctx.clone_detector.is_clone(m.node, ctx.now_us(), ctx.timeouts())))
+      reachable.push_back(m.node);
   }
   return has_acceptor_majority(ctx.config(), reachable);
 }
@@ -48,10 +50,12 @@ bool notify_former_member(const pb::PeerMessage& message, Context& ctx) {
   const Member* sender = ctx.config().member(message.from_node());
   if (!sender || std::find(former.begin(), former.end(), message.cluster()) == former.end())
     return false;
-  // A survivor that has yet to install the result is no outsider either.
-  if (sender->status != MemberStatus::kRemoved) return true;
   const pb::ClusterMessage& received = message.cluster_message();
   if (!received.has_handshake()) return true;  // these are sent to all unresponsive members
+  // A survivor may have yet to install the result, unless it runs from an earlier backup.
+  if (sender->status != MemberStatus::kRemoved &&
+      !ctx.handshakes.is_from_stale_disk(sender->node, received.handshake()))
+    return true;
   pb::ClusterMessage body;
   body.mutable_force_notice()->set_former_cluster(message.cluster());
   body.mutable_force_notice()->set_member_nonce(sender->nonce);
@@ -171,7 +175,11 @@ void Outsiders::receive(const pb::PeerMessage& message, Context& ctx) {
     if (ctx.config_log.can_resume_round(ctx)) return ctx.config_log.resume_round(ctx);
   }
   const uint64_t grace_us = kOutsiderGraceIntervals * ctx.timeouts().heartbeat_us;
-  if (!has_majority || !ctx.node.is_member() || now_us < outsider.first_seen_us + grace_us) return;
+  // A majority of clones may have admitted the outsider before they were detected (C24).
+  if (!reaches_majority(ctx,
+                        /*counts_clones=*/!is_disk_in_doubt && ctx.clone_detector.is_serving()) ||
+      !ctx.node.is_member() || now_us < outsider.first_seen_us + grace_us)
+    return;
   report_problem(outsider,
                  absl::StrCat(sender->node_id, " at ", outsider.address,
                               " is not a member, because it joined after the backup from which "

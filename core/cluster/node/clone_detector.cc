@@ -55,6 +55,7 @@ bool CloneDetector::is_accepted_by(NodeNumber node, uint64_t now_us,
 void CloneDetector::record_handshake(NodeNumber from, NodeNumber self,
                                      const pb::Handshake& handshake,
                                      std::optional<uint64_t> nonce_sent_us, uint64_t now_us) {
+  peers_[from].clone_reported_us = handshake.is_clone() ? now_us : 0;
   if (handshake.is_clone()) return record_report(from, {});
   const pb::KnownStart& reported = handshake.receiver();
   // The report may be meant for a previous member at this address.
@@ -176,6 +177,12 @@ bool CloneDetector::detect_restored_backup(const std::string& address, uint64_t 
   }
   if (restored_since_us_ == 0) restored_since_us_ = std::max<uint64_t>(now_us, 1);
   return now_us >= std::max(restored_since_us_, duplicate_seen_us_) + timeouts.wait_us;
+}
+
+bool CloneDetector::is_clone(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const {
+  const auto at = peers_.find(node);
+  return at != peers_.end() && at->second.clone_reported_us != 0 &&
+         now_us < at->second.clone_reported_us + timeouts.unresponsive_us;
 }
 
 bool CloneDetector::has_reports_of_majority(const Configuration& configuration, uint64_t now_us,

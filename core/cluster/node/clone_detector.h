@@ -125,6 +125,8 @@ class CloneDetector {
   // Whether the members with recent reports, which excludes clones, could admit this node again.
   bool has_reports_of_majority(const Configuration& configuration, uint64_t now_us,
                                const Timeouts& timeouts) const;
+  // Whether the member has recently reported that its process is a clone.
+  bool is_clone(NodeNumber node, uint64_t now_us, const Timeouts& timeouts) const;
   // Records a handshake from another process with this node's member number.
   void record_duplicate(uint64_t now_us) { duplicate_seen_us_ = now_us; }
 
@@ -140,7 +142,8 @@ class CloneDetector {
     uint64_t accepted_us = 0;  // when the nonce of the last accepting response was sent
     bool has_ever_accepted = false;
     PeerReport report;
-    VORDB_FIELDS(Peer, responded_us, accepted_us, has_ever_accepted, report)
+    uint64_t clone_reported_us = 0;  // 0: its latest handshake was not that of a clone
+    VORDB_FIELDS(Peer, responded_us, accepted_us, has_ever_accepted, report, clone_reported_us)
   };
   ProcessHistory history_;
   ServiceLevel service_;

@@ -219,6 +219,29 @@ TEST_CASE("clones: a restored majority stops serving when it reaches a current m
   CHECK(harness->run_until(10'000, [&] { return harness->has_succeeded(force); }));
 }
 
+TEST_CASE("clones: a node that a restored majority has admitted stops serving with it") {
+  const auto harness = cluster_of_three(1);
+  const harness::DiskImage backups[] = {harness->nodes[0]->disk, harness->nodes[1]->disk};
+  harness->create_bucket(0, "since");
+  harness->run_ms(1'000);
+  harness->isolate(2, true);
+  harness->forget_chosen();
+  for (const size_t node : {0, 1}) {
+    harness->crash(node);
+    harness->nodes[node]->disk = backups[node];
+    harness->start(node);
+  }
+  harness->run_ms(3'000);
+  harness->add_node("n4", {0});
+  harness->isolate(2, true);
+  harness->run_ms(5'000);
+  REQUIRE(harness->nodes[3]->status() == MemberStatus::kUp);
+  harness->isolate(2, false);
+  harness->run_ms(10'000);
+  CHECK(has_warning(*harness, 3, "does not know this node"));
+  CHECK_FALSE(harness->nodes[2]->is_paused);
+}
+
 TEST_CASE("clones: a member that a restored majority has removed stops, and stops no other") {
   const auto harness = cluster_of_three(1);
   const harness::DiskImage backups[] = {harness->nodes[0]->disk, harness->nodes[1]->disk};
