@@ -70,9 +70,13 @@ void Broadcaster::submit(ClientRequest&& request, Turn& turn) {
 }
 
 void Broadcaster::tick(Turn& turn) {
-  std::erase_if(receivers_,
-                [&](const auto& row) { return !turn.configuration.is_member(row.first); });
-  std::erase_if(inbound_, [&](const auto& row) { return !turn.configuration.member(row.first); });
+  // A node that rejoins has seen its new member number as that of a peer.
+  std::erase_if(receivers_, [&](const auto& row) {
+    return row.first == turn.node || !turn.configuration.is_member(row.first);
+  });
+  std::erase_if(inbound_, [&](const auto& row) {
+    return row.first == turn.node || !turn.configuration.member(row.first);
+  });
   if (shard_ == 0) {
     check_processes(turn);
     check_absences(turn);
@@ -313,6 +317,8 @@ void Broadcaster::receive(Broadcast&& message, Turn& turn) {
   if (message.client)
     return enqueue(*message.client, message.shard, std::move(message.command), turn);
   if (message.query != 0) return turn.env.network.deliver_broadcast(message);
+  // An acknowledgement to this node would be taken for the driver's report, and cause another one.
+  if (message.from == 0 || message.from == turn.node) return;
   processes_[message.from].was_available = true;
   InboundStream& stream = inbound_stream(message);
   if (message.offset >= stream.next_offset) {
