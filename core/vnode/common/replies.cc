@@ -22,6 +22,11 @@ ClientError corrupt_partition() {
                          "restore the node from its peers or a backup");
 }
 
+ClientError disputed_copy() {
+  return replica_failure(ErrorCode::kCorrupt, "the replicas of the key differ",
+                         "run `vordb-cli scrub status`");
+}
+
 ClientError read_failed() {
   return replica_failure(ErrorCode::kUnavailable, "a disk read failed on the replica", "retry");
 }

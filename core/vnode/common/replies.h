@@ -21,6 +21,7 @@ Envelope to_coordinator(NodeNumber self, const Request& request, Message&& reply
 
 ClientError not_owner();
 ClientError corrupt_partition();
+ClientError disputed_copy();
 ClientError read_failed();            // a disk read failed without evidence of corruption
 ClientError not_synced();             // the vnode is new and has too little data to serve
 ClientError idempotency_not_ready();  // a previous owner may have handled the idempotency key

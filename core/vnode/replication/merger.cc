@@ -44,7 +44,10 @@ void Merger::receive(const pb::Updates& updates, const ReplicaId& from, uint64_t
   // Void dots belong to dropped buckets. They have no data, but must not leave gaps in the clock.
   for (const pb::Dot& dot : updates.voids()) ChangeWriter(*this).add_noop_dot(from_pb(dot));
   // A skipped key stays unacknowledged, and gossip resends it.
-  for (const pb::KeyUpdate& update : updates.keys()) receive_key(update, prototype).IgnoreError();
+  for (const pb::KeyUpdate& update : updates.keys()) {
+    if (source != Source::kPush || !vnode.is_disputed(update.bucket_id(), update.key()))
+      receive_key(update, prototype).IgnoreError();
+  }
 }
 
 absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& prototype) {

@@ -26,7 +26,7 @@ constexpr uint64_t kAbandonedScrubRetryUs = 600'000'000;
 constexpr uint64_t kScrubPageBytes = 4 << 20;
 constexpr uint64_t kScrubBytesPerRecord = 1024;  // a larger record counts as several
 constexpr size_t kMaxFindings = 16;
-constexpr size_t kMaxFindingKeyBytes = 1024;
+constexpr size_t kMaxFindingKeyBytes = SharedState::kMaxDisputedKeyBytes;
 
 // A per-vnode pseudo-random value that staggers scrubs.
 uint64_t spread(PlacementId id, NodeNumber node) {
@@ -524,6 +524,16 @@ void Scrubber::record_finding(BucketId bucket, std::string_view key, ScrubFindin
     findings.erase(replaced);
   }
   findings.push_back({bucket, std::string(key), state, std::move(nodes), time_ms});
+  update_disputed_keys();
+}
+
+void Scrubber::update_disputed_keys() {
+  vnode.disputed_keys.clear();
+  if (!contains(vnode.roles.owners, vnode.status.copied_from)) return;
+  for (const ScrubFinding& finding : state_.findings_) {
+    if (finding.state == ScrubFinding::State::kUnresolved)
+      vnode.disputed_keys.emplace(finding.bucket, finding.key);
+  }
 }
 
 // Called when a scrub has not found these differences again.
@@ -535,6 +545,7 @@ void Scrubber::retire_findings(uint64_t except_time_ms) {
   std::erase_if(state_.findings_, [&](const ScrubFinding& finding) {
     return finding.state == ScrubFinding::State::kUnresolved && finding.time_ms != except_time_ms;
   });
+  update_disputed_keys();
 }
 
 void Scrubber::conclude() {

@@ -131,6 +131,7 @@ class Scrubber : Component {
   void record_finding(BucketId bucket, std::string_view key, ScrubFinding::State state,
                       std::vector<NodeNumber> nodes);
   void retire_findings(uint64_t except_time_ms);
+  void update_disputed_keys();
   void conclude();
   void record_verification(Hlc began_at);
   void abandon();

@@ -84,6 +84,15 @@ struct SharedState {
       watched_entries.erase(entry_name_hash(entry_name(task.bucket, task.key, subkey)));
   }
 
+  // The keys, cut to kMaxDisputedKeyBytes, in which this unverified copy and its source differ from
+  // another owner. The copy must not confirm its source's version (D25).
+  static constexpr size_t kMaxDisputedKeyBytes = 1024;
+  std::set<std::pair<BucketId, std::string>> disputed_keys;
+  bool is_disputed(BucketId bucket, std::string_view key) const {
+    return !disputed_keys.empty() &&
+           disputed_keys.contains({bucket, std::string(key.substr(0, kMaxDisputedKeyBytes))});
+  }
+
   // Whether this former owner lacks a full copy, and so needs a snapshot before it can hand off its
   // data (C22).
   bool needs_snapshot_to_drain() const { return roles.is_draining && !status.is_complete; }
@@ -153,7 +162,7 @@ struct SharedState {
   void check_invariants() const;
   VORDB_FIELDS(SharedState, id, self, roles, clock, status, time, unstripped_entries, log,
                journaled, lifecycle, durable, peers, offline_since, stable_time, uncommitted, tasks,
-               needs_scrub, watched_entries)
+               needs_scrub, watched_entries, disputed_keys)
 };
 
 }  // namespace vordb::vnode
