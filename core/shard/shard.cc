@@ -184,7 +184,7 @@ struct Shard::Call final : LocalVnodes {
   void send_remote(const ActorId& to, const Message& message, NodeNumber node) {
     pb::PeerMessage out;
     if (s.clock.awaits_hlc_confirmation || !to_peer(message, to, &out)) return;
-    if (is_waiting_to_serve(s.service) && std::holds_alternative<HomeProbe>(message)) return;
+    if (is_waiting_to_serve(s.service) && !out.has_cluster_message()) return;
     out.set_from_node(s.start_state.node);
     out.set_cluster(s.configuration->cluster_hash());
     out.set_epoch(s.configuration->epoch);
@@ -210,6 +210,11 @@ struct Shard::Call final : LocalVnodes {
       env.network.send_local({to, std::move(message), node});
       return;
     }
+    // Another shard has learned first that the node serves. The vnode's clock is still held.
+    if ((s.service == ServiceLevel::kStarting || s.service == ServiceLevel::kUnconfirmed) &&
+        (mutation || std::holds_alternative<KeyRead>(message) ||
+         std::holds_alternative<KeyList>(message)))
+      return s.queued_messages.push_back({to, std::move(message), node});
     env.telemetry.record_received(to.kind, uint8_t(kTagMessages + message.index()));
     std::visit([&](auto& body) { handle(to, std::move(body)); }, message);
   }
@@ -278,6 +283,7 @@ struct Shard::Call final : LocalVnodes {
     }
     std::move(s.queued_requests.begin(), s.queued_requests.end(), std::back_inserter(s.requests));
     s.queued_requests.clear();
+    std::ranges::move(std::exchange(s.queued_messages, {}), std::back_inserter(s.outbox));
     if (!has_no_vnodes(s.service)) return;
     s.cache.clear();
     s.vnodes.reset({});
