@@ -33,7 +33,8 @@ struct Shard::Impl {
   }
   std::map<NodeNumber, uint64_t> remote_lags_ms(uint64_t now_ms) const {
     if (site.is_only_site) return {};
-    return vnodes.remote_lags_ms(start_state, {now_ms, last_tick_us}, options->sync_interval_ms);
+    return vnodes.remote_lags_ms(start_state, *configuration, {now_ms, last_tick_us},
+                                 options->sync_interval_ms);
   }
   // Returns why the sender or addressing of a message is invalid for vnodes and the coordinator, or
   // nullopt if it is valid. Membership messages are not subject to this check.
@@ -67,6 +68,7 @@ struct Shard::Impl {
   std::vector<Envelope> outbox;                // messages from the actors that await delivery
   std::vector<ClientRequest> requests;         // requests that wait for the current dispatch to end
   std::vector<ClientRequest> queued_requests;  // requests that wait for the node to start serving
+  std::vector<Envelope> queued_messages;       // likewise, from the other shards
   size_t next_outbox_index = 0;                // the first undelivered item of `outbox`
   size_t next_request = 0;                     // the first unprocessed item of `requests`
   bool is_dispatching = false;  // true inside the dispatch loop, to detect reentrant calls
@@ -81,8 +83,9 @@ struct Shard::Impl {
   VORDB_FIELDS(Impl, index, options, start_state, configuration, site, membership, coordinator,
                vnodes, node_context, peer_health, backlog, endpoints, service, clock, cache, ticks,
                pause, last_tick_us, is_stopping, last_config_tick, last_converged_ms, last_report,
-               last_report_tick, outbox, requests, queued_requests, next_outbox_index, next_request,
-               is_dispatching, has_membership_write, commits, rejected_messages)
+               last_report_tick, outbox, requests, queued_requests, queued_messages,
+               next_outbox_index, next_request, is_dispatching, has_membership_write, commits,
+               rejected_messages)
 };
 
 }  // namespace vordb

@@ -24,6 +24,12 @@ bool replicates(const vnode::Vnode& vnode) {
   return !vnode.roles().peers.empty() && !vnode.is_dropped();
 }
 
+uint64_t lag_ms_behind(const vnode::Vnode& vnode, NodeNumber peer,
+                       const Configuration& configuration, const Instant& now) {
+  const vnode::SharedState& state = vnode.state();
+  return state.peers.site_lag_us(peer, state.durable.clock, configuration, now.monotonic_us) / 1000;
+}
+
 }  // namespace
 
 void VnodeSet::reset(const StartupState& start_state) {
@@ -299,7 +305,10 @@ void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) c
     if (state.durable.status.is_complete && !state.is_corrupt() && !state.is_erased())
       report.complete_placements.push_back(vnode.id());
     report.has_data = report.has_data || vnode.has_data();
-    report.has_corruption = report.has_corruption || (vnode.is_corrupt() && !vnode.is_dropped());
+    if (vnode.is_corrupt() && !vnode.is_dropped()) {
+      report.has_corruption = true;
+      report.has_corrupt_move |= vnode.roles().move_epoch != 0;
+    }
     if (vnode.roles().is_draining && !vnode.is_dropped()) undrained.push_back(vnode.id().partition);
   });
   std::sort(undrained.begin(), undrained.end());
@@ -312,6 +321,7 @@ void VnodeSet::add_to(ShardReport& report, const Configuration& configuration) c
 }
 
 std::map<NodeNumber, uint64_t> VnodeSet::remote_lags_ms(const StartupState& start_state,
+                                                        const Configuration& configuration,
                                                         const Instant& now,
                                                         uint64_t sync_interval_ms) const {
   std::map<NodeNumber, uint64_t> lags_ms;
@@ -329,7 +339,7 @@ std::map<NodeNumber, uint64_t> VnodeSet::remote_lags_ms(const StartupState& star
     for (const NodeNumber peer : vnode.roles().all_owners) {
       if (contains(vnode.roles().owners, peer)) continue;
       last_arrivals_us[peer] = std::max(last_arrivals_us[peer], peers.last_arrival_us(peer));
-      raise(peer, peers.lag_us(peer, now.monotonic_us) / 1000);
+      raise(peer, lag_ms_behind(vnode, peer, configuration, now));
       if (!was_stored || !at_start.is_member(peer) || peers.has_ever_covered(peer)) continue;
       const cluster::AcceptedProcess* stored = start_state.peer_processes.find(peer);
       const uint64_t synced_ms = stored && stored->synced_ms != 0 ? stored->synced_ms : stopped_ms;
@@ -398,8 +408,8 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, con
     }
     stats.unacknowledged_dots += max_dots;
     for (const NodeNumber peer : roles.peers) {
-      if (const uint64_t lag_us = vnode.state().peers.lag_us(peer, now.monotonic_us); lag_us != 0)
-        stats.peers[peer].lag_ms = std::max(stats.peers[peer].lag_ms, lag_us / 1000);
+      if (const uint64_t lag_ms = lag_ms_behind(vnode, peer, configuration, now); lag_ms != 0)
+        stats.peers[peer].lag_ms = std::max(stats.peers[peer].lag_ms, lag_ms);
     }
     if (vnode.is_converged(configuration)) return;
     const uint64_t stable_ms = vnode.stable_time().ms();

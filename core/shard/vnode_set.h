@@ -81,7 +81,9 @@ class VnodeSet {
   // Returns the lag behind the members of other sites, in ms, where it is not 0. It includes the
   // lag that announcements do not show: a congested link drops them, and a restart forgets which
   // ones were covered.
-  std::map<NodeNumber, uint64_t> remote_lags_ms(const StartupState& start_state, const Instant& now,
+  std::map<NodeNumber, uint64_t> remote_lags_ms(const StartupState& start_state,
+                                                const Configuration& configuration,
+                                                const Instant& now,
                                                 uint64_t sync_interval_ms) const;
 
   // Shard-wide state that vnodes access through vnode::Turn.

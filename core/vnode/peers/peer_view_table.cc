@@ -10,6 +10,14 @@ namespace {
 
 constexpr uint64_t kMinLagUs = 1'000'000;
 
+bool covers_site_mutations(const crdt::VnodeClock& clock, const PeerView& view,
+                           const Configuration& configuration) {
+  return std::ranges::all_of(view.clock.replicas(), [&](const auto& replica) {
+    return configuration.site_of(replica.id.node) != configuration.site_of(view.replica.node) ||
+           clock.covers(replica);
+  });
+}
+
 }  // namespace
 
 void PeerViewTable::Arrivals::record(uint64_t now_us, uint64_t delay_us) {
@@ -43,6 +51,25 @@ uint64_t PeerViewTable::lag_us(NodeNumber node, uint64_t now_us) const {
              ? 0
              : now_us - std::min(now_us, arrivals.covered_us != 0 ? arrivals.covered_us
                                                                   : arrivals.lagging_since_us);
+}
+
+uint64_t PeerViewTable::site_lag_us(NodeNumber node, const crdt::VnodeClock& durable_clock,
+                                    const Configuration& configuration, uint64_t now_us) const {
+  const uint64_t total_us = lag_us(node, now_us);
+  if (total_us == 0) return 0;
+  const Peer& peer = views_.at(node);
+  const bool is_covered = covers_site_mutations(durable_clock, peer.latest, configuration);
+  if (is_covered && !peer.arrivals.is_delayed) return 0;
+  const uint64_t covered_us = is_covered ? peer.arrivals.latest_us : peer.arrivals.site_covered_us;
+  return std::min(total_us, now_us - std::min(now_us, covered_us));
+}
+
+void PeerViewTable::record_site_coverage(NodeNumber node, const crdt::VnodeClock& durable_clock,
+                                         const Configuration& configuration) {
+  const auto it = views_.find(node);
+  if (it != views_.end() && it->second.is_lagging &&
+      covers_site_mutations(durable_clock, it->second.latest, configuration))
+    it->second.arrivals.site_covered_us = it->second.arrivals.latest_us;
 }
 
 bool PeerViewTable::has_ever_covered(NodeNumber node) const {

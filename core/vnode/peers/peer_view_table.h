@@ -51,6 +51,13 @@ class PeerViewTable {
   // The age of the peer's latest covered announcement. Returns 0 unless later ones have been
   // queued or uncovered for a second, since mutations in flight are no lag.
   uint64_t lag_us(NodeNumber node, uint64_t now_us) const;
+  // Like lag_us(), but ignores the mutations that the peer has received from other sites. One slow
+  // site would otherwise make all sites lag behind each other.
+  uint64_t site_lag_us(NodeNumber node, const crdt::VnodeClock& durable_clock,
+                       const Configuration& configuration, uint64_t now_us) const;
+  // Call before update() replaces the peer's announcement.
+  void record_site_coverage(NodeNumber node, const crdt::VnodeClock& durable_clock,
+                            const Configuration& configuration);
   // Whether any announcement of the peer has been covered since this vnode started.
   bool has_ever_covered(NodeNumber node) const;
   // When the latest announcement or heartbeat of the peer would have arrived without queueing; 0 if
@@ -97,13 +104,15 @@ class PeerViewTable {
   struct Arrivals {
     uint64_t latest_us = 0;
     uint64_t awaited_us = 0;
-    uint64_t covered_us = 0;  // 0: no announcement has been covered yet
+    uint64_t covered_us = 0;       // 0: no announcement has been covered yet
+    uint64_t site_covered_us = 0;  // likewise, for the mutations of the peer's site
     uint64_t lagging_since_us = 0;
     bool is_delayed = false;  // the latest one was queued for long enough to count as lag
     void record(uint64_t now_us, uint64_t delay_us);
     void add_to(Fingerprint&) const {}
     bool operator==(const Arrivals&) const = default;
-    VORDB_FIELDS(Arrivals, latest_us, awaited_us, covered_us, lagging_since_us, is_delayed)
+    VORDB_FIELDS(Arrivals, latest_us, awaited_us, covered_us, site_covered_us, lagging_since_us,
+                 is_delayed)
   };
   struct Peer {
     PeerView latest;

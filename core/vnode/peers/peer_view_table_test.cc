@@ -73,6 +73,18 @@ struct Fixture {
 
 }  // namespace
 
+TEST_CASE_FIXTURE(Fixture, "peer views: a site's lag excludes the mutations of other sites") {
+  configuration.sites = {"a", "b", "c"};
+  for (size_t i = 0; i < 3; ++i) configuration.members[i].site = configuration.sites[i];
+  for (const NodeNumber origin : {3, 2}) {
+    PeerView relayed = view(2);
+    relayed.clock.add(Dot{{origin, 16, 1}, 1});
+    update(relayed, 1'000'000);
+    REQUIRE(peers.lag_us(2, 9'000'000) != 0);
+    CHECK((peers.site_lag_us(2, durable, configuration, 9'000'000) != 0) == (origin == 2));
+  }
+}
+
 TEST_CASE("peers: announcements of one generation are ordered by timestamp") {
   Fixture c;
   PeerView newer = c.view(2);

@@ -121,6 +121,7 @@ std::optional<Announcer::PeerUpdate> Announcer::receive(const pb::PeerMessage& m
       update.active_replicas.push_back(replica.id);
   }
   const uint64_t now_us = turn.env.clock.monotonic_us();
+  vnode.peers.record_site_coverage(from.node, vnode.durable.clock, turn.configuration);
   if (!vnode.peers.update(
           view, vnode.durable.clock, now_us,
           queueing_delay_us(turn.clock_offsets, from.node, announcement.sent_us(), now_us)))
