@@ -22,14 +22,14 @@ SINCE ?=
 STEP ?=
 SEEDS ?= 2000
 SEEDS_CROSS ?= 100
-SCENARIO ?= scenarios/one-node-crashes.json
+SCENARIO ?= --random
 # make bench: a Kvrocks program to include in the comparison of three nodes.
 KVROCKS ?=
 # make swarm and make properties: the part of the work for this machine, as i/n.
 SHARD ?= 1/1
 # make swarm: the time budget, the scenarios, and further options of `vordb-sim swarm`.
 SECONDS_TO_RUN ?= 1800
-SCENARIOS ?= $(filter-out %/schema.json,$(wildcard scenarios/*.json))
+SCENARIOS ?= --random
 SWARM_FLAGS ?=
 # make properties: the number of inputs per property.
 CASES ?= 20000
@@ -104,7 +104,7 @@ test-all: test ## Run `make test`, then the long tests and the comparison with a
 	VORDB_SIM_GCC="$(CURDIR)/build/gcc-plain/bin/vordb-sim" $(CTEST) --label-regex '^long$$'
 
 .PHONY: swarm
-swarm: deps ## Simulate all scenarios for SECONDS_TO_RUN, with results in build/results
+swarm: deps ## Simulate drawn scenarios for SECONDS_TO_RUN, with results in build/results
 	$(call build_preset,release,vordb-sim)
 	mkdir -p build/results
 	build/release/bin/vordb-sim swarm $(SCENARIOS) --seeds $(FIRST_SEED)..$$(($(FIRST_SEED) + 1000000000)) \

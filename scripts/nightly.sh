@@ -5,6 +5,7 @@
 #
 #   scripts/nightly.sh JOBS SEEDS SEEDS_CROSS SCENARIO [STEP]
 #
+# SCENARIO is a file, or --random.
 # Without STEP, all steps run in order, also after a failure, and a summary follows. Each step builds
 # what it needs, and every command has a time limit.
 set -uo pipefail
@@ -119,8 +120,8 @@ step_explore() {
 step_canary() {
   build release vordb-sim || return 1
   local status=0 failures
-  limited 600 build/release/bin/vordb-sim swarm "$scenario" --seeds 1..1000 --jobs "$jobs" \
-    --keep '' --set canary=true --set duration_ms=20 --set settle_ms=0 >"$out/canary.txt" || status=$?
+  limited 600 build/release/bin/vordb-sim swarm scenarios/one-node-crashes.json --seeds 1..1000 \
+    --jobs "$jobs" --keep '' --set canary=true --set duration_ms=20 --set settle_ms=0 >"$out/canary.txt" || status=$?
   failures=$(sed -n 's/^FAILURE canary in \([0-9]*\) of 1000 runs.*/\1/p' "$out/canary.txt")
   echo "canary: $failures of 1000 runs failed on purpose, status $status"
   [ "$status" -eq 1 ] && [ "${failures:-0}" -ge 1 ] && [ "$failures" -le 30 ]

@@ -96,6 +96,7 @@ class OperationsTest(RedisTest):
         clients = self.start()
         self.nodes[0].cli("bucket", "update", "__default_lww__", "--w", 3)
         self.nodes[2].process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.nodes[2].process.pid, os.WSTOPPED)
         with socket.create_connection(("127.0.0.1", self.nodes[1].http_port)) as connection:
             connection.sendall(b'PUT /kv/delayed HTTP/1.1\r\nHost: h\r\nContent-Length: 13\r\n\r\n{"value":"v"}')
             time.sleep(0.7)

@@ -1,5 +1,7 @@
 #include "sim/checkers/broadcast_oracle.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 
 namespace vordb::sim {
@@ -8,6 +10,14 @@ uint64_t BroadcastOracle::begin(const Publication& publication) {
   const uint64_t number = publications_.size() + 1;
   publications_[number] = publication;
   return number;
+}
+
+// The message can arrive before the acknowledgement.
+void BroadcastOracle::expect(uint64_t number, const Process& receiver) {
+  const Publication& publication = publications_.at(number);
+  if (delivered_[{receiver, publication.sender, publication.client}] < number &&
+      reported_until_us_[receiver] < publication.time_us)
+    missing_.emplace(receiver, number);
 }
 
 void BroadcastOracle::record_delivery(uint64_t number, const Process& receiver,
@@ -32,6 +42,7 @@ void BroadcastOracle::record_delivery(uint64_t number, const Process& receiver,
 }
 
 void BroadcastOracle::record_loss(const Process& receiver, uint64_t time_us) {
+  reported_until_us_[receiver] = std::max(reported_until_us_[receiver], time_us);
   std::erase_if(missing_, [&](const auto& row) {
     return row.first == receiver && publications_.at(row.second).time_us <= time_us;
   });

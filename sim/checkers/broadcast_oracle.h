@@ -30,7 +30,7 @@ class BroadcastOracle {
   // Returns the message's number, which is its content.
   uint64_t begin(const Publication& publication);
   // Records that the message was acknowledged while `receiver` was a running member.
-  void expect(uint64_t number, const Process& receiver) { missing_.emplace(receiver, number); }
+  void expect(uint64_t number, const Process& receiver);
   void record_delivery(uint64_t number, const Process& receiver, Findings& findings);
   // Records a loss report at `receiver`, which covers the messages up to `time_us`.
   void record_loss(const Process& receiver, uint64_t time_us);
@@ -42,6 +42,7 @@ class BroadcastOracle {
   std::set<std::pair<Process, uint64_t>> missing_;  // by receiver and number
   // The last number that was delivered, by receiver, sender and client.
   std::map<std::tuple<Process, Process, uint32_t>, uint64_t> delivered_;
+  std::map<Process, uint64_t> reported_until_us_;  // the time that its loss reports cover
 };
 
 }  // namespace vordb::sim

@@ -41,7 +41,7 @@ void BucketOracle::on_response(const Call& call, const ClientReply& reply) {
       // A successful delete implies that the bucket existed, and a create that it did not.
       const bool found = call.operation == Operation::kDeleteBucket;
       context_->findings->record_check(Property::kBucketPresence, presence.is_known_state(found));
-      if (!presence.may_observe(found, call.span))
+      if (!context_->losses[call.bucket].is_excused && !presence.may_observe(found, call.span))
         context_->findings->record_violation(
             Property::kBucketPresence,
             "bucket " + std::to_string(call.bucket) + ": call " + std::to_string(call.id) +
@@ -64,7 +64,8 @@ void BucketOracle::on_response(const Call& call, const ClientReply& reply) {
         // AccessOracle checks which buckets are hidden from a user.
         if (found == reply.buckets.end() && call.user != kAdminUser) continue;
         observe(call, bucket, found != reply.buckets.end());
-        if (found != reply.buckets.end() && !(*found == config))
+        if (found != reply.buckets.end() && !(*found == config) &&
+            !context_->keyspace.bucket(bucket).change_quorums)
           context_->findings->record_violation(
               Property::kBucketPresence,
               "bucket " + config.name + " is listed with the wrong settings");
@@ -102,6 +103,8 @@ void BucketOracle::check_data_call(const Call& call, bool present) {
 void BucketOracle::observe(const Call& call, uint32_t bucket, bool present) {
   // The client has abandoned the call, and the history needed to check it may be pruned.
   if (call.span.begin < context_->horizon) return;
+  if (context_->losses[bucket].is_excused)
+    return context_->findings->record_excuse(Property::kBucketPresence);
   PresenceModel& presence = buckets_[bucket];
   prune(presence);
   context_->findings->record_check(Property::kBucketPresence, presence.is_known_state(present));

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "core/coordinator/load/admission.h"
-
 namespace vordb::sim {
 
 bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
@@ -16,8 +14,16 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
   const bool ahead = !alone && causes.clock_step && call.is_mutation();
   // The bucket was deleted after the request had been passed to an owner.
   const bool raced_with_drop = plan.recreate_during_run && error.outcome == Outcome::kUnknown;
-  const uint32_t needed = call.is_mutation() ? std::max<uint32_t>(call.w, plan.config.write_quorum)
-                                             : std::max<uint32_t>(call.r, plan.config.read_quorum);
+  const uint32_t w = std::max<uint32_t>(call.w, plan.config.write_quorum);
+  const uint32_t r = std::max<uint32_t>(call.r, plan.config.read_quorum);
+  // With overlapping quorums, a read may write back, and a write may read first.
+  const bool needs_both =
+      plan.config.write_quorum + plan.config.read_quorum > plan.config.replication_n;
+  const uint32_t needed = plan.change_quorums  ? plan.config.replication_n
+                          : needs_both         ? std::max(w, r)
+                          : call.is_mutation() ? w
+                                               : r;
+  const bool is_damaged = context_->loss_of(call.bucket, call.key).is_damaged;
   switch (error.code) {
     case ErrorCode::kBucketNotFound:
       return plan.recreate_during_run || call.operation == Operation::kCreateBucket ||
@@ -30,15 +36,15 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
       return needed > std::min(context_->shape.nodes, causes.site_size) ||
              (causes.site_lag && !call.context.empty()) || causes.corruption ||
              causes.node_starting || causes.stall || causes.overload || cluster_faulty || ahead ||
-             raced_with_drop || context_->may_have_stale_table(call) ||
-             (causes.transfer_backoff && error.message == coordinator::kOverloadedMessage);
+             raced_with_drop || context_->may_have_stale_table(call) || is_damaged ||
+             (causes.transfer_backoff && error.outcome == Outcome::kRejected);
     case ErrorCode::kBadRequest:
       return call.is_context_tampered || (causes.forced_recovery && !call.context.empty()) ||
              std::max(call.w, call.r) > plan.config.replication_n;
     case ErrorCode::kDiskFull:
       return causes.disk_full;
     case ErrorCode::kCorrupt:
-      return causes.corruption;
+      return causes.corruption || is_damaged;
     case ErrorCode::kPurging:
       return plan.config.ttl_seconds > 0;
     case ErrorCode::kNotReady:

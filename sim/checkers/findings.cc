@@ -77,6 +77,10 @@ constexpr const char* kPropertyNames[kPropertyCount] = {"register_no_phantom_val
                                                         "redis_no_disruption",
                                                         "redis_publish_order",
                                                         "redis_summaries",
+                                                        "fallbacks_have_cause",
+                                                        "partitions_writable",
+                                                        "loss_reported",
+                                                        "expired_values_freed",
                                                         "timeline_expectations",
                                                         "timeline_steps_run",
                                                         "canary"};

@@ -83,7 +83,11 @@ enum class Property : uint8_t {
   kRedisLinearizable,
   kRedisNoDisruption,
   kRedisPublishOrder,
-  kRedisSummaries,  // a Redis key's stored metadata agrees with its contents
+  kRedisSummaries,      // a Redis key's stored metadata agrees with its contents
+  kFallbacksHaveCause,  // H4
+  kPartitionsWritable,
+  kLossReported,        // H6
+  kExpiredValuesFreed,  // D26
   kTimelineExpectations,
   kTimelineStepsRun,
   kCanary,  // fails on purpose, to test failure reporting
@@ -99,6 +103,12 @@ struct PropertyCount {
   uint64_t checks = 0;
   uint64_t relevant_checks = 0;
   uint64_t failed_checks = 0;
+  // Checks that were skipped because faults had exceeded the budget. Not included in `checks`.
+  uint64_t excused_checks = 0;
+
+  uint64_t excused_percent() const {
+    return excused_checks == 0 ? 0 : 100 * excused_checks / (checks + excused_checks);
+  }
 };
 
 struct Violation {
@@ -115,6 +125,8 @@ class Findings {
     ++count.checks;
     count.relevant_checks += relevant;
   }
+
+  void record_excuse(Property property) { ++counts_[size_t(property)].excused_checks; }
 
   // The run ends shortly after a violation. Only the first few messages are kept.
   void record_violation(Property property, std::string text);

@@ -8,6 +8,7 @@
 #include "sim/checkers/error_oracle.h"
 #include "sim/checkers/register_oracle.h"
 #include "sim/checkers/removal_oracle.h"
+#include "sim/checkers/session_guarantee.h"
 #include "sim/checkers/set_oracle.h"
 #include "sim/checkers/timestamp_oracle.h"
 #include "sim/checkers/weak_counter_oracle.h"
@@ -85,6 +86,35 @@ struct OracleDispatcher::Impl {
     }
   }
 
+  bool is_checked(const Call& call) const {
+    return row_of(call.operation).is_key_op && !context.loss_of(call.bucket, call.key).is_excused;
+  }
+
+  void excuse_bucket(uint32_t bucket) {
+    for (uint32_t key = 0; key < context.keyspace.bucket(bucket).keys; ++key)
+      context.key_losses[{bucket, key}].is_excused = true;
+  }
+
+  // A context guarantees nothing if the writes that it covers may have been lost.
+  Call without_lost_guarantee(Call call) const {
+    if (call.guarantee &&
+        call.guarantee->since <= context.loss_of(call.bucket, call.key).last_loss) {
+      call.guarantee = nullptr;
+    }
+    return call;
+  }
+
+  void record_excuses(const Call& call) {
+    const OracleContext::KeyLossState loss = context.loss_of(call.bucket, call.key);
+    if (call.is_mutation()) return;
+    if (call.is_audit && (loss.is_excused || loss.has_lost_writes))
+      context.findings->record_excuse(Property::kFinalNoLostWrites);
+    if (!loss.is_excused) return;
+    context.findings->record_excuse(context.is_strict(call.bucket)
+                                        ? Property::kQuorumReadYourWrites
+                                        : Property::kWeakNoPhantomValues);
+  }
+
   void record_table_change(const Call& call, Step step) {
     if (!changes_bucket_table(call.operation)) return;
     context.losses[call.bucket].last_table_change =
@@ -132,7 +162,7 @@ void OracleDispatcher::on_begin(const Call& call) {
   impl_->record_table_change(call, call.span.begin);
   impl_->buckets.on_begin(call);
   impl_->removals.on_begin(call);
-  if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_begin(call);
+  if (impl_->is_checked(call)) impl_->oracle_for(call.bucket).on_begin(call);
   if (call.operation == Operation::kDeleteBucket) impl_->on_bucket_drop_begin(call);
 }
 
@@ -145,7 +175,7 @@ void OracleDispatcher::on_response(const Call& call, const ClientReply& reply,
     impl_->errors.on_response(call, reply.error, causes);
     impl_->buckets.on_rejected(call, reply.error.code);
     impl_->removals.on_rejected(call);
-    if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_rejected(call);
+    if (impl_->is_checked(call)) impl_->oracle_for(call.bucket).on_rejected(call);
     if (call.operation == Operation::kDeleteBucket) {
       impl_->oracle_for(call.bucket).on_bucket_drop_end(call, true);
       impl_->on_bucket_drop_end(call, 0);
@@ -153,11 +183,16 @@ void OracleDispatcher::on_response(const Call& call, const ClientReply& reply,
     return;
   }
   impl_->buckets.on_response(call, reply);
-  if (row_of(call.operation).is_key_op) {
-    impl_->oracle_for(call.bucket).on_response(call, reply);
+  if (impl_->is_checked(call)) {
+    impl_->oracle_for(call.bucket).on_response(impl_->without_lost_guarantee(call), reply);
     if (call.is_mutation()) impl_->timestamps.on_response(call, reply);
     impl_->removals.on_response(call, reply);
-    if (call.is_audit) impl_->audit.on_response(call, reply);
+  }
+  if (row_of(call.operation).is_key_op) {
+    impl_->record_excuses(call);
+    const OracleContext::KeyLossState loss = impl_->context.loss_of(call.bucket, call.key);
+    if (call.is_audit && !(loss.is_damaged && loss.is_excused))
+      impl_->audit.on_response(call, reply);
   }
   if (call.operation == Operation::kDeleteBucket) {
     impl_->oracle_for(call.bucket).on_bucket_drop_end(call, false);
@@ -175,7 +210,7 @@ void OracleDispatcher::on_attempt_failed(const Call& call, const ClientError& er
 void OracleDispatcher::on_indeterminate(const Call& call, Step end) {
   impl_->record_table_change(call, end);
   impl_->buckets.on_indeterminate(call, end);
-  if (row_of(call.operation).is_key_op) impl_->oracle_for(call.bucket).on_indeterminate(call, end);
+  if (impl_->is_checked(call)) impl_->oracle_for(call.bucket).on_indeterminate(call, end);
   if (call.operation == Operation::kDeleteBucket) {
     impl_->oracle_for(call.bucket).on_bucket_drop_indeterminate(call, end);
     impl_->on_bucket_drop_end(call, end);
@@ -183,34 +218,46 @@ void OracleDispatcher::on_indeterminate(const Call& call, Step end) {
 }
 
 void OracleDispatcher::on_no_longer_queued(const Call& call, Step end) {
-  if (row_of(call.operation).is_key_op)
-    impl_->oracle_for(call.bucket).on_no_longer_queued(call, end);
+  if (impl_->is_checked(call)) impl_->oracle_for(call.bucket).on_no_longer_queued(call, end);
 }
 
 std::shared_ptr<const SessionGuarantee> OracleDispatcher::implied_guarantee(
     const Call& call, const ClientReply& reply) {
-  return impl_->oracle_for(call.bucket).implied_guarantee(call, reply);
+  if (!impl_->is_checked(call)) return nullptr;
+  return impl_->oracle_for(call.bucket)
+      .implied_guarantee(impl_->without_lost_guarantee(call), reply);
 }
 
-void OracleDispatcher::on_disks_lost(Step step, uint32_t disks) {
+// The strict oracles cannot forget a write, so they stop checking the key.
+void OracleDispatcher::on_key_loss(Step step, uint32_t bucket, uint32_t key, KeyLoss loss) {
+  OracleContext::KeyLossState& state = impl_->context.key_losses[{bucket, key}];
+  state.is_damaged |= loss >= KeyLoss::kDamaged;
+  if (loss == KeyLoss::kDamaged) return;
+  state.last_loss = step;
+  state.has_lost_writes |= loss == KeyLoss::kEverywhere;
+  state.is_excused |= loss == KeyLoss::kUnknown || impl_->context.is_strict(bucket);
+  if (loss == KeyLoss::kEverywhere) impl_->oracle_for(bucket).on_possible_loss(bucket, key);
+}
+
+void OracleDispatcher::excuse_strict_buckets() {
   for (uint32_t bucket = 0; bucket < impl_->context.losses.size(); ++bucket) {
-    if (impl_->context.keyspace.bucket(bucket).config.write_quorum > disks) continue;
-    impl_->context.losses[bucket].last_disk_loss = step;
-    impl_->oracle_for(bucket).on_possible_loss(bucket);
+    if (impl_->context.is_strict(bucket)) impl_->excuse_bucket(bucket);
   }
 }
 
-void OracleDispatcher::on_site_lost(Step step) {
+void OracleDispatcher::excuse_recreated_buckets() {
   for (uint32_t bucket = 0; bucket < impl_->context.losses.size(); ++bucket) {
-    if (impl_->context.keyspace.bucket(bucket).site) continue;
-    impl_->context.losses[bucket].last_disk_loss = step;
-    impl_->oracle_for(bucket).on_possible_loss(bucket);
+    if (!impl_->context.keyspace.bucket(bucket).recreate_during_run) continue;
+    impl_->context.losses[bucket].is_excused = true;
+    impl_->excuse_bucket(bucket);
   }
 }
 
 void OracleDispatcher::on_duplicate(const Call& call, const ClientReply& first,
                                     const ClientReply& second) {
   Findings& findings = impl_->context.findings;
+  if (impl_->context.may_be_lost(call) || !impl_->is_checked(call))
+    return findings.record_excuse(Property::kRetryIdempotent);
   findings.record_check(Property::kRetryIdempotent, true);
   if (second.kind == ClientReply::Kind::kOk && second.timestamp_ms == first.timestamp_ms) return;
   findings.record_violation(
@@ -246,6 +293,10 @@ void OracleDispatcher::on_listing(const Call& call, const std::vector<std::strin
     named[*key] = true;
   }
   for (uint32_t key = 0; key < plan.keys; ++key) {
+    if (impl_->context.loss_of(call.bucket, key).is_excused) {
+      findings.record_excuse(Property::kKeyListingAccurate);
+      continue;
+    }
     findings.record_check(Property::kKeyListingAccurate, named[key]);
     if (!(named[key] ? exact : is_complete)) continue;
     if (named[key] ? oracle.listing_may_include(call, key) : oracle.listing_may_omit(call, key))
@@ -258,6 +309,7 @@ void OracleDispatcher::on_listing(const Call& call, const std::vector<std::strin
 }
 
 bool OracleDispatcher::is_certainly_present(uint32_t bucket, uint32_t key) const {
+  if (impl_->context.loss_of(bucket, key).is_excused) return false;
   return impl_->context.is_strict(bucket) ? impl_->registers.is_certainly_present(bucket, key)
                                           : impl_->weak_registers.is_certainly_present(bucket, key);
 }

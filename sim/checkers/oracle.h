@@ -15,7 +15,9 @@
 //   audit, which reads all keys after the replicas have converged, must be up to date.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <utility>
 
 #include "sim/checkers/call.h"
 #include "sim/checkers/findings.h"
@@ -34,6 +36,14 @@ struct ClusterShape {
   uint32_t sites = 1;  // the nodes are assigned round-robin
 
   uint32_t nodes_per_site() const { return (nodes + sites - 1) / sites; }
+};
+
+// What a fault has done to the writes of a key.
+enum class KeyLoss : uint8_t {
+  kInSite,      // some remain only in other sites
+  kEverywhere,  // some are on no surviving disk
+  kDamaged,     // a replica has wrong contents, which the other replicas must outvote (D24)
+  kUnknown,     // its contents are unpredictable
 };
 
 inline constexpr uint32_t kNodeUnknown = UINT32_MAX;
@@ -58,11 +68,23 @@ struct OracleContext {
     Step last_drop_end = 0;
     // The step by which all deletions of the bucket had reached every node, or kNever if not yet.
     Step drop_propagation_step = 0;
-    Step last_disk_loss = 0;     // step of the last loss of disks
+    bool is_excused = false;     // a creation or drop may have been undone
     Step last_table_change = 0;  // step of the last creation or drop
   };
   std::vector<BucketLossState> losses;  // by bucket index
 
+  struct KeyLossState {
+    Step last_loss = 0;
+    bool has_lost_writes = false;
+    bool is_damaged = false;
+    bool is_excused = false;  // at most the agreement of the final reads is checked
+  };
+  std::map<std::pair<uint32_t, uint32_t>, KeyLossState> key_losses;  // by bucket and key index
+
+  KeyLossState loss_of(uint32_t bucket, uint32_t key) const {
+    const auto found = key_losses.find({bucket, key});
+    return found == key_losses.end() ? KeyLossState{} : found->second;
+  }
   bool is_single_node() const { return shape.nodes == 1; }
   // Whether reads of the bucket must see every write acknowledged before they began. In a cluster
   // this excludes buckets that are dropped and recreated, because a node with a stale bucket table
@@ -85,9 +107,8 @@ struct OracleContext {
   }
   // Whether the call's effect may have been lost with a dropped bucket or a lost disk.
   bool may_be_lost(const Call& call) const {
-    const BucketLossState& loss_state = losses[call.bucket];
-    return call.span.begin <= loss_state.drop_propagation_step ||
-           call.span.begin <= loss_state.last_disk_loss;
+    return call.span.begin <= losses[call.bucket].drop_propagation_step ||
+           call.span.begin <= loss_of(call.bucket, call.key).last_loss;
   }
 };
 
@@ -114,8 +135,8 @@ class Oracle {
                                                                     const ClientReply&) {
     return nullptr;
   }
-  // The writes acknowledged so far in the bucket with this index may have been lost.
-  virtual void on_possible_loss(uint32_t) {}
+  // The writes acknowledged so far for this bucket and key may have been lost.
+  virtual void on_possible_loss(uint32_t, uint32_t) {}
 
   // `call` deletes its bucket, and with it all keys.
   virtual void on_bucket_drop_begin(const Call& call) = 0;
@@ -149,10 +170,11 @@ class OracleDispatcher {
   void on_no_longer_queued(const Call& call, Step end);
   std::shared_ptr<const SessionGuarantee> implied_guarantee(const Call& call,
                                                             const ClientReply& reply);
-  // `disks` disks were lost at once. Writes with W <= `disks` may have been lost.
-  void on_disks_lost(Step step, uint32_t disks);
-  // A site was lost, with all writes that it had not replicated. No bucket is restricted to it.
-  void on_site_lost(Step step);
+  void on_key_loss(Step step, uint32_t bucket, uint32_t key, KeyLoss loss);
+  // Quorums no longer intersect, so the guarantees of strict buckets end.
+  void excuse_strict_buckets();
+  // Creations and deletions of buckets may have been undone.
+  void excuse_recreated_buckets();
 
   // An attempt failed, but the call has not ended: it is retried, or its outcome is unknown.
   void on_attempt_failed(const Call& call, const ClientError& error, const ErrorCauses& causes);

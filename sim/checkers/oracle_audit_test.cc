@@ -89,17 +89,17 @@ TEST_CASE("cluster oracles: in the audit all nodes agree") {
   CHECK(h.findings_.count(Property::kFinalReadAgreement).relevant_checks == 1);
 }
 
-TEST_CASE("cluster oracles: losing disks may lose only writes whose quorum they cover") {
+TEST_CASE("cluster oracles: a lost disk excuses only the earlier writes of the keys that it held") {
   for (const uint32_t bucket : {kSet, kStrictSet}) {
     HistoryBuilder h({3, false});
     h.acknowledge(Operation::kSetAdd, bucket, 0);
-    h.oracles_.on_disks_lost(++h.step_, 1);
+    h.oracles_.on_key_loss(++h.step_, kSet, 0, KeyLoss::kEverywhere);
     h.begin_audit();
     h.read_set(bucket, 1, {});
     CHECK(h.has_no_violations() == (bucket == kSet));
   }
   HistoryBuilder later({3, false});
-  later.oracles_.on_disks_lost(++later.step_, 1);
+  later.oracles_.on_key_loss(++later.step_, kSet, 0, KeyLoss::kEverywhere);
   later.acknowledge(Operation::kSetAdd, kSet, 0);
   later.begin_audit();
   later.read_set(kSet, 1, {});

@@ -147,10 +147,10 @@ const char* describe_property(Property property) {
       return "After recovery, a write costs at most twice the CPU time that it did before.";
     case Property::kRedisNoLostWrites:
       return "No acknowledged Redis increment or addition is lost, even if transactions drain its "
-             "key.";
+             "key, its TTL is renewed, or its database was flushed before.";
     case Property::kRedisLinearizable:
       return "Redis commands on one key are linearizable through all nodes, unless a node has "
-             "counted a fallback for that key or a disk was lost.";
+             "counted a fallback for that key or a disk with one of its writes was lost.";
     case Property::kRedisNoDisruption:
       return "If nodes only restart, upgrade, join and leave, no Redis command fails or falls "
              "back.";
@@ -158,9 +158,21 @@ const char* describe_property(Property property) {
       return "A node receives a connection's published messages at most once and in order, and "
              "detects each loss.";
     case Property::kRedisSequential:
-      return "With W+R > N, a Redis key with one client behaves as it would on a single server.";
+      return "A Redis key behaves as on a single server if it has one client and W+R > N, and once "
+             "its conflicts are merged.";
     case Property::kRedisSummaries:
       return "A Redis key's stored summary and garbage collection time match its entries.";
+    case Property::kFallbacksHaveCause:
+      return "A node executes a Redis command as a fallback only if a fault has affected another "
+             "node or the network.";
+    case Property::kPartitionsWritable:
+      return "After the faults have ended, every partition of every bucket accepts a new key in "
+             "every site.";
+    case Property::kExpiredValuesFreed:
+      return "A node frees large expired values within a few sweeps, even if other owners are "
+             "away.";
+    case Property::kLossReported:
+      return "If writes were lost with a disk, the cluster reports a lost member.";
     case Property::kTimelineExpectations:
       return "Each request in the scenario's timeline returns its expected result.";
     case Property::kTimelineStepsRun:

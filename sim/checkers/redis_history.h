@@ -32,23 +32,28 @@ class RedisHistory {
   // The operations without a result, whether they are running or have an unknown outcome.
   size_t open_operations() const;
 
-  // Records the call of one command or transaction, and returns its ID.
-  uint64_t begin(std::vector<RedisCommand> commands);
-  // Records the reply to the operation's last command, or nullopt if none has arrived.
-  void end(uint64_t id, const std::optional<RedisValue>& reply);
+  // Records the call of one command or transaction, and returns its ID. No clock is below `low_ms`.
+  uint64_t begin(std::vector<RedisCommand> commands, int64_t low_ms);
+  // Records the reply to the operation's last command, or nullopt if none has arrived. `time`
+  // bounds the clocks since the call.
+  void end(uint64_t id, const std::optional<RedisValue>& reply, RedisTime time);
+  // Records that a clock has been set back to `low_ms`.
+  void record_clock(int64_t low_ms);
 
   // Checks the operations so far, and forgets those that have ended. Until resume(), later
   // operations are not checked. Does nothing more if the history is already excused.
   void check_and_excuse(Findings& findings);
   bool is_excused() const { return is_excused_; }
-  // Returns a transaction that reads the whole key, in the form of split_redis_commands().
-  std::string snapshot() const;
-  // Resumes the checks from the reply to snapshot(). Returns false if the transaction has failed.
-  bool resume(const RedisValue& reply);
+  // Resumes the checks from the given state of the key.
+  void resume(RedisModel state) {
+    initial_ = std::move(state);
+    is_excused_ = false;
+  }
 
  private:
   struct Operation {
     std::vector<RedisCommand> commands;
+    RedisTime time;
     uint64_t called_at = 0;
     uint64_t returned_at =
         UINT64_MAX;  // without a result: it may take effect at any time, or never
@@ -56,7 +61,7 @@ class RedisHistory {
 
     bool has_result() const { return returned_at != UINT64_MAX; }
   };
-  using Visited = std::set<std::pair<uint32_t, std::string>>;
+  using Visited = std::set<std::pair<uint32_t, RedisModel>>;
 
   // `done` has a bit for each operation that is already part of the order.
   bool can_linearize(uint32_t done, const RedisModel& model, Visited& visited) const;

@@ -7,8 +7,10 @@ namespace vordb::sim::redis_history_test {
 namespace {
 
 struct History {
-  uint64_t begin(const char* command) { return history.begin(split_redis_commands(command)); }
-  void end(uint64_t id, const char* reply) { history.end(id, RedisValue::parse(reply)); }
+  uint64_t begin(const char* command) {
+    return history.begin(split_redis_commands(command), now.low);
+  }
+  void end(uint64_t id, const char* reply) { history.end(id, RedisValue::parse(reply), now); }
   void run(const char* command, const char* reply) { end(begin(command), reply); }
   bool is_linearizable() {
     Findings findings;
@@ -17,6 +19,7 @@ struct History {
   }
 
   RedisHistory history{"k"};
+  RedisTime now;
 };
 
 }  // namespace
@@ -49,6 +52,21 @@ TEST_CASE("redis history: an uncertain write takes effect at any later time, but
     h.run("GET k", repeats ? "$1\r\n1\r\n" : "$-1\r\n");
     CHECK(h.is_linearizable() == !repeats);
   }
+}
+
+TEST_CASE("redis history: a lease ends on time, within the bounds of the clocks") {
+  const auto accepts = [](RedisTime then, bool is_granted) {
+    History h;
+    h.now = {1000, 1010};
+    h.run("SET k 1 NX PX 500", "+OK\r\n");
+    h.now = then;
+    h.run("SET k 2 NX PX 500", is_granted ? "+OK\r\n" : "$-1\r\n");
+    return h.is_linearizable();
+  };
+  CHECK_FALSE(accepts({1490, 1499}, true));
+  CHECK(accepts({1490, 1500}, true));
+  CHECK(accepts({1510, 1520}, false));
+  CHECK_FALSE(accepts({1511, 1520}, false));
 }
 
 }  // namespace vordb::sim::redis_history_test

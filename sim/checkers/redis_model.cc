@@ -3,39 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "core/base/assert.h"
+#include "sim/checkers/redis_semantics.h"
 
 namespace vordb::sim {
 
 namespace resp {
 namespace {
-
-RedisValue status(std::string text) { return {'+', std::move(text)}; }
-RedisValue error(std::string code) { return {'-', std::move(code)}; }
-RedisValue bulk(std::string text) { return {'$', std::move(text)}; }
-RedisValue array(size_t unordered_group = 0) { return {'*', "", {}, unordered_group}; }
-template <typename Number>
-RedisValue integer(Number value) {
-  return {':', std::to_string(int64_t(value))};
-}
-
-// Redis accepts only the canonical decimal form.
-std::optional<int64_t> to_integer(const std::string& text) {
-  int64_t value = 0;
-  if (!absl::SimpleAtoi(text, &value) || std::to_string(value) != text) return std::nullopt;
-  return value;
-}
-
-RedisValue increment(std::string& text, int64_t amount) {
-  const std::optional<int64_t> value = to_integer(text);
-  int64_t sum = 0;
-  if (!value || __builtin_add_overflow(*value, amount, &sum)) return error("ERR");
-  text = std::to_string(sum);
-  return integer(sum);
-}
 
 std::optional<RedisValue> take(std::string_view& input) {
   const size_t end = input.find("\r\n");
@@ -43,7 +19,7 @@ std::optional<RedisValue> take(std::string_view& input) {
   RedisValue value{input[0], std::string(input.substr(1, end - 1))};
   input.remove_prefix(end + 2);
   if (value.type == '+' || value.type == '-') return value;
-  const std::optional<int64_t> number = to_integer(value.text);
+  const std::optional<int64_t> number = parse_redis_integer(value.text);
   if (!number) return std::nullopt;
   if (value.type == ':') return value;
   if (value.type == '$' && *number == -1) return RedisValue{};
@@ -91,6 +67,11 @@ std::string to_resp(const RedisCommand& command) {
   return encoded;
 }
 
+std::string describe_redis_command(RedisCommand command) {
+  if (command[0].starts_with("EVAL")) command[1] = "...";
+  return absl::StrJoin(command, " ").substr(0, 200);
+}
+
 std::optional<RedisValue> RedisValue::parse(std::string_view encoded) {
   std::optional<RedisValue> value = resp::take(encoded);
   return encoded.empty() ? value : std::nullopt;
@@ -117,190 +98,106 @@ std::string RedisValue::describe() const {
   return absl::StrCat("[", list, "]");
 }
 
-RedisValue RedisModel::execute(const RedisCommand& command) {
+std::optional<RedisValue> RedisModel::execute(const RedisCommand& command, RedisTime now,
+                                              const RedisValue* reply) {
+  const auto expect = [&](const char* status) -> std::optional<RedisValue> {
+    const RedisValue expected{'+', status};
+    return !reply || expected.matches(*reply) ? std::nullopt : std::optional(expected);
+  };
   if (command[0] == "MULTI" || command[0] == "DISCARD") {
     transaction_.reset();
     if (command[0] == "MULTI") transaction_.emplace();
-    return resp::status("OK");
+    return expect("OK");
   }
-  if (!transaction_) return run(command);
+  if (!transaction_) return run(command, now, reply);
   if (command[0] != "EXEC") {
     transaction_->push_back(command);
-    return resp::status("QUEUED");
+    return expect("QUEUED");
   }
-  RedisValue replies = resp::array();
-  for (const RedisCommand& queued : *transaction_) replies.items.push_back(run(queued));
-  transaction_.reset();
-  return replies;
+  const std::vector<RedisCommand> queued = *std::exchange(transaction_, std::nullopt);
+  if (reply && reply->items.size() != queued.size())
+    return RedisValue{'+', absl::StrCat(queued.size(), " replies")};
+  for (size_t i = 0; i < queued.size(); ++i) {
+    if (std::optional<RedisValue> item = run(queued[i], now, reply ? &reply->items[i] : nullptr)) {
+      RedisValue expected = *reply;
+      expected.items[i] = *std::move(item);
+      return expected;
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<RedisValue> RedisModel::run(const RedisCommand& command, RedisTime now,
+                                          const RedisValue* reply) {
+  if (states_.empty()) return std::nullopt;
+  std::set<RedisKeys> next;
+  RedisValue unmatched;
+  for (const RedisKeys& state : states_) {
+    for (RedisOutcome& outcome : possible_outcomes(state, command, now, reply)) {
+      if (outcome.is_inexact) {
+        states_.clear();
+        return std::nullopt;
+      }
+      if (!reply || outcome.reply.matches(*reply)) {
+        next.insert(std::move(outcome.keys));
+      } else {
+        unmatched = std::move(outcome.reply);
+      }
+    }
+  }
+  if (next.empty()) return unmatched;
+  states_ = std::move(next);
+  return std::nullopt;
 }
 
 size_t RedisModel::transaction_members() const {
   size_t most = 0;
   for (const RedisCommand& command : transaction_.value_or(std::vector<RedisCommand>())) {
-    const auto key = command.size() > 1 ? keys_.find(command[1]) : keys_.end();
-    if (key != keys_.end()) most = std::max(most, key->second.members.size());
+    const size_t position = command[0].starts_with("EVAL") ? 3 : 1;
+    for (const RedisKeys& keys : states_) {
+      const auto key = command.size() > position ? keys.find(command[position]) : keys.end();
+      if (key != keys.end()) most = std::max(most, key->second.members.size());
+    }
   }
   return most;
 }
 
 std::string RedisModel::describe() const {
   std::string text;
-  for (const auto& [name, key] : keys_) {
-    absl::StrAppend(&text, name, ": ", key.type == Type::kSet ? "set" : "", "\"", key.text, "\"");
-    for (const auto& [member, value] : key.members) absl::StrAppend(&text, " ", member, "=", value);
-    absl::StrAppend(&text, " expires ", key.expires_at, ";");
+  for (const RedisKeys& keys : states_) {
+    text += text.empty() ? "{" : " or {";
+    for (const auto& [name, key] : keys) {
+      absl::StrAppend(&text, name, ": ", key.type == RedisKey::Type::kSet ? "set" : "", "\"",
+                      key.text, "\"");
+      for (const auto& [member, value] : key.members)
+        absl::StrAppend(&text, " ", member, "=", value);
+      if (key.expires_at.low != RedisTime::kNever)
+        absl::StrAppend(&text, " expires ", key.expires_at.low, "..", key.expires_at.high);
+      text += ";";
+    }
+    text += "}";
   }
   return text;
 }
 
-RedisValue RedisModel::run(const RedisCommand& command) {
-  const std::string& name = command[0];
-  if (name == "ECHO") return resp::bulk(command[1]);
-  if (name == "EVAL") return run_script(command);
-  if (std::optional<RedisValue> reply = run_on_several_keys(command)) return *reply;
-  if (std::optional<RedisValue> reply = run_on_any_type(command)) return *reply;
-  const Type type = name[0] == 'H'                    ? Type::kHash
-                    : name[0] == 'S' && name != "SET" ? Type::kSet
-                                                      : Type::kString;
-  const auto found = keys_.find(command[1]);
-  const bool replaces = name == "SET" && command.back() != "GET";
-  if (found != keys_.end() && found->second.type != type && !replaces)
-    return resp::error("WRONGTYPE");
-  if (type == Type::kString) return run_on_string(command);
-  Key& key = keys_.try_emplace(command[1], Key{type, ""}).first->second;
-  RedisValue reply = run_on_members(command, key);
-  if (key.members.empty()) keys_.erase(command[1]);
-  return reply;
+std::vector<RedisCommand> RedisModel::snapshot(const std::string& key) {
+  return {{"MULTI"},        {"TYPE", key},        {"GET", key}, {"SMEMBERS", key},
+          {"HGETALL", key}, {"PEXPIRETIME", key}, {"EXEC"}};
 }
 
-RedisValue RedisModel::run_script(const RedisCommand& command) {
-  const std::string &key = command[3], &argument = command[4];
-  if (command[1] == kCallScript) {
-    RedisCommand call{argument, key};
-    call.insert(call.end(), command.begin() + 5, command.end());
-    return run(call);
-  }
-  const bool is_lock = command[1] == kLockScript;
-  RedisValue value = is_lock ? run({"GET", key}) : run({"HGET", key, argument});
-  if (value.type == '-') return value;
-  if (is_lock)
-    return value.text == argument ? run({"DEL", key}) : run({"SET", key, argument, "NX"});
-  run({"HDEL", key, argument});
-  return run({"HINCRBY", key, "f" + (value.type == '_' ? "0" : value.text), "1"});
-}
-
-std::optional<RedisValue> RedisModel::run_on_several_keys(const RedisCommand& command) {
-  const std::string& name = command[0];
-  if (name == "SINTER" || name == "SUNION" || name == "SDIFF") return combine_sets(command);
-  size_t count = 0;
-  if (name == "DEL" || name == "EXISTS") {
-    for (size_t i = 1; i < command.size(); ++i)
-      count += name == "DEL" ? keys_.erase(command[i]) : keys_.count(command[i]);
-    return resp::integer(count);
-  }
-  if (name == "MGET") {
-    RedisValue values = resp::array();
-    for (size_t i = 1; i < command.size(); ++i) {
-      const auto key = keys_.find(command[i]);
-      const bool is_string = key != keys_.end() && key->second.type == Type::kString;
-      values.items.push_back(is_string ? resp::bulk(key->second.text) : RedisValue{});
-    }
-    return values;
-  }
-  if (name != "MSET" && name != "MSETNX") return std::nullopt;
-  for (size_t i = 1; name == "MSETNX" && i < command.size(); i += 2)
-    count += keys_.count(command[i]);
-  for (size_t i = 1; count == 0 && i < command.size(); i += 2)
-    keys_[command[i]] = {Type::kString, command[i + 1]};
-  return name == "MSET" ? resp::status("OK") : resp::integer(count == 0);
-}
-
-RedisValue RedisModel::combine_sets(const RedisCommand& command) const {
-  std::map<std::string, std::vector<size_t>> holders;  // the argument indexes, by member
-  for (size_t i = 1; i < command.size(); ++i) {
-    const auto key = keys_.find(command[i]);
-    if (key == keys_.end()) continue;
-    if (key->second.type != Type::kSet) return resp::error("WRONGTYPE");
-    for (const auto& member : key->second.members) holders[member.first].push_back(i);
-  }
-  RedisValue result = resp::array(1);
-  for (const auto& [member, indexes] : holders) {
-    if (command[0] == "SUNION" || (command[0] == "SINTER" ? indexes.size() == command.size() - 1
-                                                          : indexes == std::vector<size_t>{1}))
-      result.items.push_back(resp::bulk(member));
-  }
-  return result;
-}
-
-std::optional<RedisValue> RedisModel::run_on_any_type(const RedisCommand& command) {
-  const std::string& name = command[0];
-  const auto found = keys_.find(command[1]);
-  Key* const key = found == keys_.end() ? nullptr : &found->second;
-  constexpr const char* kTypeNames[] = {"string", "set", "hash"};
-  if (name == "TYPE") return resp::status(key ? kTypeNames[size_t(key->type)] : "none");
-  if (name == "EXPIRETIME") return resp::integer(key ? key->expires_at : -2);
-  if (name == "PERSIST") return resp::integer(key && std::exchange(key->expires_at, -1) != -1);
-  if (name != "EXPIREAT") return std::nullopt;
-  if (!key) return resp::integer(0);
-  key->expires_at = resp::to_integer(command[2]).value_or(0);
-  if (key->expires_at == 1) keys_.erase(found);
-  return resp::integer(1);
-}
-
-// The key is absent or a string, unless SET replaces it.
-RedisValue RedisModel::run_on_string(const RedisCommand& command) {
-  const std::string& name = command[0];
-  const std::string& option = command.back();
-  const bool exists = keys_.contains(command[1]);
-  RedisValue old = exists ? resp::bulk(keys_[command[1]].text) : RedisValue{};
-  if (name == "GETDEL") keys_.erase(command[1]);
-  if (name == "GET" || name == "GETDEL") return old;
-  if (name == "SET" && option == "NX" && exists) return {};
-  Key& key = keys_[command[1]];
-  if (name == "SET") {
-    key = {Type::kString, command[2], {}, option == "KEEPTTL" ? key.expires_at : -1};
-    return option == "GET" ? old : resp::status("OK");
-  }
-  if (name == "APPEND") return resp::integer(key.text.append(command[2]).size());
-  VORDB_ASSERT(name == "INCRBY", "the model does not know this string command");
-  if (!exists) key.text = "0";
-  return resp::increment(key.text, resp::to_integer(command[2]).value_or(0));
-}
-
-RedisValue RedisModel::run_on_members(const RedisCommand& command, Key& key) {
-  const std::string& name = command[0];
-  std::map<std::string, std::string>& members = key.members;
-  const size_t size = members.size();
-  if (name == "SCARD" || name == "HLEN") return resp::integer(size);
-  if (name == "HINCRBY") {
-    return resp::increment(members.try_emplace(command[2], "0").first->second,
-                           resp::to_integer(command[3]).value_or(0));
-  }
-  if (name == "SMEMBERS" || name == "HGETALL") {
-    RedisValue all = resp::array(name == "HGETALL" ? 2 : 1);
-    for (const auto& [member, value] : members) {
-      all.items.push_back(resp::bulk(member));
-      if (name == "HGETALL") all.items.push_back(resp::bulk(value));
-    }
-    return all;
-  }
-  RedisValue found = resp::array();
-  for (size_t i = 2; i < command.size(); i += name == "HSET" ? 2 : 1) {
-    if (name == "SADD" || name == "HSET") {
-      members[command[i]] = name == "HSET" ? command[i + 1] : "";
-    } else if (name == "SREM" || name == "HDEL") {
-      members.erase(command[i]);
-    } else if (name == "SISMEMBER" || name == "SMISMEMBER") {
-      found.items.push_back(resp::integer(members.count(command[i])));
-    } else {
-      VORDB_ASSERT(name == "HGET" || name == "HMGET", "the model does not know this command");
-      const auto field = members.find(command[i]);
-      found.items.push_back(field == members.end() ? RedisValue{} : resp::bulk(field->second));
-    }
-  }
-  if (name == "SISMEMBER" || name == "HGET") return found.items[0];
-  if (!found.items.empty()) return found;
-  return resp::integer(std::max(size, members.size()) - std::min(size, members.size()));
+std::optional<RedisModel> RedisModel::from_snapshot(const std::string& key,
+                                                    const RedisValue& reply) {
+  if (reply.items.empty() || reply.items[0].type != '+') return std::nullopt;
+  const std::string& type = reply.items[0].text;
+  RedisCommand create{type == "string" ? "SET" : type == "set" ? "SADD" : "HSET", key};
+  if (type == "string") create.push_back(reply.items[1].text);
+  for (const RedisValue& item : reply.items[type == "set" ? 2 : 3].items)
+    create.push_back(item.text);
+  RedisModel model;
+  if (type != "none") model.run(create, {}, nullptr);
+  if (reply.items[4].text[0] != '-')
+    model.run({"PEXPIREAT", key, reply.items[4].text}, {}, nullptr);
+  return model;
 }
 
 }  // namespace vordb::sim

@@ -1,11 +1,15 @@
 // A sequential model of one Redis database, written from the Redis command reference. It shares no
-// code with core/redis. Time does not pass: a key expires only if EXPIREAT is given the time 1.
+// code with core/redis.
+//
+// The time of a command is known only within bounds, and some commands are random, so the model
+// holds the set of all possible states. Each reply narrows that set.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +21,8 @@ using RedisCommand = std::vector<std::string>;  // the name in upper case, and t
 // Splits text such as "SET k 1;GET k" into commands.
 std::vector<RedisCommand> split_redis_commands(std::string_view text);
 std::string to_resp(const RedisCommand& command);
+// Omits the source of a script, and most arguments of a long command.
+std::string describe_redis_command(RedisCommand command);
 
 // A RESP2 reply.
 struct RedisValue {
@@ -35,49 +41,58 @@ struct RedisValue {
   std::string describe() const;
 };
 
+// A time that is known only within bounds, as Unix time in milliseconds. Both bounds are included.
+struct RedisTime {
+  static constexpr int64_t kNever = INT64_MAX / 2;
+
+  int64_t low = 0;
+  int64_t high = 0;
+
+  auto operator<=>(const RedisTime&) const = default;
+};
+
+struct RedisKey {
+  enum class Type : uint8_t { kString, kSet, kHash };
+
+  Type type = Type::kString;
+  std::string text = {};
+  std::map<std::string, std::string> members = {};  // a set has empty values
+  RedisTime expires_at = {RedisTime::kNever, RedisTime::kNever};
+
+  auto operator<=>(const RedisKey&) const = default;
+};
+using RedisKeys = std::map<std::string, RedisKey>;
+
 class RedisModel {
  public:
-  // The Lua scripts that EVAL accepts. They contain no spaces, for split_redis_commands().
-  // Calls the command in the arguments on the key.
-  static constexpr const char* kCallScript = "return\tredis.call(ARGV[1],KEYS[1],unpack(ARGV,2))";
-  // Deletes the key if its value is the argument, and otherwise sets it if it is absent.
-  static constexpr const char* kLockScript =
-      "if\tredis.call('GET',KEYS[1])==ARGV[1]\tthen\treturn\tredis.call('DEL',KEYS[1])\tend\t"
-      "return\tredis.call('SET',KEYS[1],ARGV[1],'NX')";
-  // Removes a field, and increments the one that its value names.
-  static constexpr const char* kFollowScript =
-      "local\tvalue=redis.call('HGET',KEYS[1],ARGV[1])or'0'\tredis.call('HDEL',KEYS[1],ARGV[1])"
-      "return\tredis.call('HINCRBY',KEYS[1],'f'..value,1)";
+  // With more possible states than this, the checks of a key are not worth their cost.
+  static constexpr size_t kMaxStates = 64;
 
-  // Executes a command, or queues it after MULTI. The arguments must be valid.
-  RedisValue execute(const RedisCommand& command);
+  // Executes a command, or queues it after MULTI. The arguments must be valid, and a script must be
+  // one of RedisCommandGenerator. `now` bounds all clocks while the command runs. Keeps the states
+  // that explain `reply`, or all if it is null. If none does, returns a reply that one would have.
+  std::optional<RedisValue> execute(const RedisCommand& command, RedisTime now,
+                                    const RedisValue* reply);
   // Discards the open transaction, if any.
   void discard_transaction() { transaction_.reset(); }
   // The number of members of the largest set or hash that the open transaction names first in a
   // command.
   size_t transaction_members() const;
-  // Returns the keys as text, which differs for different states.
+  size_t state_count() const { return states_.empty() ? SIZE_MAX : states_.size(); }
   std::string describe() const;
 
+  // Returns a transaction that reads the whole key.
+  static std::vector<RedisCommand> snapshot(const std::string& key);
+  // Returns the model that `reply` to snapshot() describes; nullopt if the transaction has failed.
+  static std::optional<RedisModel> from_snapshot(const std::string& key, const RedisValue& reply);
+
+  bool operator<(const RedisModel& other) const { return states_ < other.states_; }
+
  private:
-  enum class Type : uint8_t { kString, kSet, kHash };
-  struct Key {
-    Type type = Type::kString;
-    std::string text;
-    std::map<std::string, std::string> members = {};  // a set has empty values
-    int64_t expires_at = -1;                          // Unix time in seconds; -1: never
-  };
+  std::optional<RedisValue> run(const RedisCommand& command, RedisTime now,
+                                const RedisValue* reply);
 
-  RedisValue run(const RedisCommand& command);
-  RedisValue run_script(const RedisCommand& command);
-  // These return nullopt if the command is not in their group.
-  std::optional<RedisValue> run_on_any_type(const RedisCommand& command);
-  std::optional<RedisValue> run_on_several_keys(const RedisCommand& command);
-  RedisValue combine_sets(const RedisCommand& command) const;
-  RedisValue run_on_string(const RedisCommand& command);
-  static RedisValue run_on_members(const RedisCommand& command, Key& key);
-
-  std::map<std::string, Key> keys_;
+  std::set<RedisKeys> states_ = {RedisKeys{}};  // empty: unknown, so any reply is accepted
   std::optional<std::vector<RedisCommand>> transaction_;
 };
 

@@ -5,7 +5,6 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 
 namespace vordb::sim {
 
@@ -24,7 +23,7 @@ bool is_redis_failure(const RedisValue& reply) {
 std::string describe_redis_commands(const std::vector<RedisCommand>& commands, size_t count) {
   std::string text;
   for (size_t i = 0; i < count; ++i)
-    absl::StrAppend(&text, i == 0 ? "" : "; ", absl::StrJoin(commands[i], " ").substr(0, 100));
+    absl::StrAppend(&text, i == 0 ? "" : "; ", describe_redis_command(commands[i]));
   return text;
 }
 
@@ -33,10 +32,14 @@ std::string describe_redis_commands(const std::vector<RedisCommand>& commands, s
 bool check_private_keys(const RedisExchange& exchange, size_t max_members, RedisModel& model,
                         Findings& findings) {
   if (exchange.has_run_unobserved) {
-    for (const RedisCommand& command : exchange.commands) model.execute(command);
+    for (const RedisCommand& command : exchange.commands) {
+      model.execute(command, exchange.time, nullptr);
+      if (model.state_count() > RedisModel::kMaxStates) return false;
+    }
     model.discard_transaction();
     return true;
   }
+  const RedisModel initial = model;
   for (size_t i = 0; i < exchange.replies.size(); ++i) {
     const RedisValue& actual = exchange.replies[i];
     if (is_redis_rejection(actual) ||
@@ -44,15 +47,17 @@ bool check_private_keys(const RedisExchange& exchange, size_t max_members, Redis
       model.discard_transaction();
       continue;
     }
-    if (is_redis_failure(actual)) return false;
-    const RedisValue expected = model.execute(exchange.commands[i]);
+    if (is_redis_failure(actual) || model.state_count() > RedisModel::kMaxStates) return false;
+    const auto expected = model.execute(exchange.commands[i], exchange.time, &actual);
     findings.record_check(Property::kRedisSequential, true);
-    if (expected.matches(actual)) continue;
+    if (!expected) continue;
     findings.record_violation(
         Property::kRedisSequential,
         absl::StrCat("the last command of `", describe_redis_commands(exchange.commands, i + 1),
                      "` returned ", actual.describe().substr(0, 500), " instead of ",
-                     expected.describe().substr(0, 500)));
+                     expected->describe().substr(0, 500), ", at ", exchange.time.low, "+",
+                     exchange.time.high - exchange.time.low, " ms, after the state ",
+                     initial.describe().substr(0, 1000)));
     return false;
   }
   return exchange.replies.size() == exchange.commands.size();
@@ -67,6 +72,10 @@ std::string RedisTally::next_update(int64_t amount) {
       return absl::StrCat("HINCRBY ", key_, " f ", amount, ";");
     case Kind::kSet:
       return absl::StrCat("SADD ", key_, " m", number, ";");
+    case Kind::kRenewed:
+      if (number == 0) short_ttl_set_ms_ = RedisTime::kNever;
+      return absl::StrCat("MULTI;HSET ", key_, " f", number, " 1;PEXPIRE ", key_, " ",
+                          number == 0 ? 500 * (amount + 4) : 1'000'000'000, ";EXEC");
     case Kind::kDrained:
       break;
   }
@@ -78,12 +87,13 @@ std::string RedisTally::drain() const {
 }
 
 std::string RedisTally::audit() const {
-  constexpr const char* kReads[] = {"GET ", "HGET ", "SMEMBERS ", "HKEYS "};
+  constexpr const char* kReads[] = {"GET ", "HGET ", "SMEMBERS ", "HKEYS ", "HKEYS "};
   std::string read = absl::StrCat(kReads[size_t(kind_)], key_, kind_ == Kind::kField ? " f" : "");
   return kind_ == Kind::kSet ? absl::StrCat(read, ";KEYS ", key_) : read;
 }
 
 void RedisTally::record(const RedisExchange& exchange, bool may_be_lost) {
+  if (kind_ == Kind::kRenewed) return record_renewal(exchange, may_be_lost);
   if (!exchange.commands.empty() && exchange.commands[0][0] == "MULTI")
     return record_drain(exchange);
   for (size_t i = 0; i < exchange.commands.size(); ++i) {
@@ -96,7 +106,7 @@ void RedisTally::record(const RedisExchange& exchange, bool may_be_lost) {
 
 void RedisTally::record_update(const RedisCommand& command, bool is_certain) {
   int64_t amount = 0;
-  if (kind_ == Kind::kSet || kind_ == Kind::kDrained) {
+  if (kind_ >= Kind::kSet) {
     (is_certain ? certain_members_ : possible_members_).insert(command[2]);
   } else if (absl::SimpleAtoi(command.back(), &amount) && amount < 0) {
     (is_certain ? certain_decrements_ : possible_decrements_) -= amount;
@@ -114,6 +124,28 @@ void RedisTally::record_drain(const RedisExchange& exchange) {
   if (results.empty()) return;
   has_unobserved_drain_ |= results[0].is_error("UNCERTAIN");
   for (const RedisValue& field : results[0].items) drained_members_.insert(field.text);
+}
+
+// The first field may expire. Each later one has extended the TTL beyond the end of the run (R9).
+void RedisTally::record_renewal(const RedisExchange& exchange, bool may_be_lost) {
+  if (exchange.commands.empty() || exchange.commands.back()[0] != "EXEC") return;
+  const bool has_run = exchange.replies.empty() ? exchange.has_run_unobserved
+                                                : exchange.replies.back().type == '*' &&
+                                                      !is_redis_failure(exchange.replies.back());
+  const bool is_first = exchange.commands[1][2] == "f0";
+  if (is_first && has_run) short_ttl_set_ms_ = exchange.time.high;
+  record_update(exchange.commands[1], has_run && !may_be_lost && !is_first);
+}
+
+void RedisTally::begin_flush() {
+  flushed_members_ = certain_members_;
+  record_disk_loss();
+}
+
+void RedisTally::end_flush(bool is_complete) {
+  for (const std::string& member : std::exchange(flushed_members_, {})) {
+    if (is_complete) possible_members_.erase(member);
+  }
 }
 
 void RedisTally::record_disk_loss() {
@@ -147,7 +179,7 @@ bool RedisTally::check(const RedisExchange& exchange, Findings& findings) const 
   }
   for (const std::string& member : seen) {
     if (!certain_members_.contains(member) && !possible_members_.contains(member))
-      report(" has the member " + member + ", whose addition was rejected or never sent");
+      report(" has the member " + member + ", which was flushed, rejected or never sent");
   }
   if (replies.size() > 1 && replies[1].items.size() != size_t{!replies[0].items.empty()})
     report(absl::StrCat(" is listed ", replies[1].items.size(), " times by KEYS"));

@@ -25,6 +25,7 @@ struct RedisExchange {
   // The connection ended early, but the node neither failed nor rejected anything, so every command
   // must have run.
   bool has_run_unobserved = false;
+  RedisTime time = {};  // bounds the clocks while the connection was open
 };
 
 // Whether the reply is an error that, according to docs/guide/redis.md, implies no effect.
@@ -43,14 +44,19 @@ class RedisTally {
     kField,    // HINCRBY of one field
     kSet,      // SADD of new members
     kDrained,  // HINCRBY of new fields, which transactions read and delete atomically
+    kRenewed,  // a session: HSET of a new field with a TTL, which is short only the first time
   };
-  static constexpr size_t kKinds = 4;
+  static constexpr size_t kKinds = 5;
 
   RedisTally(std::string key, Kind kind) : key_(std::move(key)), kind_(kind) {}
 
   Kind kind() const { return kind_; }
   uint64_t update_count() const { return update_count_; }
-  // These return commands in the form of split_redis_commands(). Only counters use `amount`.
+  const std::string& key() const { return key_; }
+  // False while an update could still be ordered before the one with the short TTL.
+  bool accepts_update(RedisTime now) const { return now.low > short_ttl_set_ms_; }
+  // These return commands in the form of split_redis_commands(). `amount`, from -3 to 5, is that of
+  // a counter, or selects the short TTL.
   std::string next_update(int64_t amount);
   std::string drain() const;
   std::string audit() const;
@@ -60,12 +66,16 @@ class RedisTally {
   void record(const RedisExchange& exchange, bool may_be_lost);
   // Records that the updates acknowledged so far may have been lost.
   void record_disk_loss();
+  // Record a flush of the database. If `is_complete`, it has deleted the earlier members.
+  void begin_flush();
+  void end_flush(bool is_complete);
   // Checks the replies to audit(). Returns false if the commands failed and must be repeated.
   bool check(const RedisExchange& exchange, Findings& findings) const;
 
  private:
   void record_update(const RedisCommand& command, bool is_certain);
   void record_drain(const RedisExchange& exchange);
+  void record_renewal(const RedisExchange& exchange, bool may_be_lost);
 
   std::string key_;
   Kind kind_;
@@ -78,7 +88,9 @@ class RedisTally {
   std::set<std::string> certain_members_;
   std::set<std::string> possible_members_;
   std::set<std::string> drained_members_;
+  std::set<std::string> flushed_members_;  // acknowledged before the running flush
   bool has_unobserved_drain_ = false;
+  int64_t short_ttl_set_ms_ = -1;  // at the latest
 };
 
 }  // namespace vordb::sim

@@ -85,7 +85,7 @@ void RemovalOracle::cancel_seen_writes(Key& key, const Call& call, const ClientR
   if (call.attempts != 1) return;
   const bool is_register = context_->keyspace.bucket(call.bucket).config.type == BucketType::kLww;
   const Step valid_after =
-      std::max(last_crashes_[call.node], context_->losses[call.bucket].last_disk_loss);
+      std::max(last_crashes_[call.node], context_->loss_of(call.bucket, call.key).last_loss);
   for (Write& write : key.writes) {
     const auto seen = write.seen.find(call.node);
     if (seen == write.seen.end() || seen->second.begin <= valid_after ||
@@ -110,7 +110,7 @@ void RemovalOracle::observe(const Call& call, const std::vector<Write*>& candida
   }
   if (!call.is_audit || candidates.empty()) return;
   const auto is_cancelled = [&](const Write* write) {
-    return write->cancelled_at > context_->losses[call.bucket].last_disk_loss;
+    return write->cancelled_at > context_->loss_of(call.bucket, call.key).last_loss;
   };
   const auto cancelled = std::find_if(candidates.begin(), candidates.end(), is_cancelled);
   if (cancelled == candidates.end() ||

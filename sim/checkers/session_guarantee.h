@@ -13,6 +13,8 @@ namespace vordb::sim {
 struct SessionGuarantee {
   static constexpr size_t kMaxRequiredWrites = 32;
 
+  Step since = 0;  // the step at which the first call of the session began
+
   // Registers: a read must return the write with this timestamp or a later one. 0 means no
   // guarantee.
   uint64_t timestamp_ms = 0;

@@ -19,13 +19,14 @@ std::set<std::pair<std::string, uint32_t>> single_permissions(const std::vector<
 }  // namespace
 
 void UserOracle::on_request(const ClusterChange& change, const Configuration& node_config) {
-  pending_changes_[change.request] = {change.user, node_config.cluster_hash(), node_config.epoch};
+  pending_changes_[change.request] = {change.user, node_config.epoch};
 }
 
-bool UserOracle::is_applied_at(const PendingChange& pending, uint64_t epoch) const {
+bool UserOracle::is_applied_at(const PendingChange& pending, uint64_t cluster,
+                               uint64_t epoch) const {
   using Kind = UserChange::Kind;
-  const auto before = log_.find({pending.cluster, epoch - 1});
-  const auto after = log_.find({pending.cluster, epoch});
+  const auto before = log_.find({cluster, epoch - 1});
+  const auto after = log_.find({cluster, epoch});
   if (before == log_.end() || after == log_.end()) return false;
   const UserChange& change = pending.change;
   Accounts accounts = before->second;
@@ -65,7 +66,7 @@ void UserOracle::on_configuration(const Configuration& configuration, Findings& 
   if (before == log_.end() || before->second == entry->second) return;
   findings.record_check(Property::kUserChangesConsistent, true);
   for (const auto& [request, pending] : pending_changes_) {
-    if (is_applied_at(pending, configuration.epoch)) return;
+    if (is_applied_at(pending, cluster, configuration.epoch)) return;
   }
   findings.record_violation(
       Property::kUserChangesConsistent,
@@ -83,8 +84,11 @@ void UserOracle::on_response(const ClusterChangeReply& reply, uint64_t applied_e
   pending_changes_.erase(found);
   if (reply.error) return;
   findings.record_check(Property::kUserChangesConsistent, true);
-  for (uint64_t epoch = pending.epoch + 1; epoch <= applied_epoch; ++epoch) {
-    if (is_applied_at(pending, epoch)) return;
+  // A forced recovery may have changed the cluster's ID meanwhile.
+  for (const auto& [entry, accounts] : log_) {
+    const auto [cluster, epoch] = entry;
+    if (epoch > pending.epoch && epoch <= applied_epoch && is_applied_at(pending, cluster, epoch))
+      return;
   }
   findings.record_violation(
       Property::kUserChangesConsistent,

@@ -36,12 +36,11 @@ class UserOracle {
   using Accounts = std::map<std::string, Account>;
   struct PendingChange {
     UserChange change;
-    uint64_t cluster = 0;
     uint64_t epoch = 0;
   };
 
   // Whether the log entry at `epoch` equals its predecessor with the change applied.
-  bool is_applied_at(const PendingChange& pending, uint64_t epoch) const;
+  bool is_applied_at(const PendingChange& pending, uint64_t cluster, uint64_t epoch) const;
 
   std::map<std::pair<uint64_t, uint64_t>, Accounts> log_;  // by cluster and epoch
   std::map<uint64_t, PendingChange> pending_changes_;  // by request; kept if the outcome is unknown

@@ -148,6 +148,7 @@ void WeakCounterOracle::on_no_longer_queued(const Call& call, Step end) {
 std::shared_ptr<const SessionGuarantee> WeakCounterOracle::implied_guarantee(
     const Call& call, const ClientReply& reply) {
   auto guarantee = std::make_shared<SessionGuarantee>();
+  guarantee->since = call.span.begin;
   if (call.guarantee != nullptr) *guarantee = *call.guarantee;
   if (!call.is_mutation()) return guarantee;
   std::vector<SessionGuarantee::RequiredWrite>& parts = guarantee->required_writes;
@@ -160,9 +161,8 @@ std::shared_ptr<const SessionGuarantee> WeakCounterOracle::implied_guarantee(
   return guarantee;
 }
 
-void WeakCounterOracle::on_possible_loss(uint32_t bucket) {
-  for (Key& key : keys_[bucket])
-    key.model.on_possible_loss(context_->losses[bucket].last_disk_loss);
+void WeakCounterOracle::on_possible_loss(uint32_t bucket, uint32_t key) {
+  keys_[bucket][key].model.on_possible_loss(context_->loss_of(bucket, key).last_loss);
 }
 
 void WeakCounterOracle::on_bucket_drop_begin(const Call& call) {

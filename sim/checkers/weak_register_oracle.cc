@@ -116,6 +116,7 @@ void WeakRegisterOracle::on_no_longer_queued(const Call& call, Step) {
 std::shared_ptr<const SessionGuarantee> WeakRegisterOracle::implied_guarantee(
     const Call& call, const ClientReply& reply) {
   auto guarantee = std::make_shared<SessionGuarantee>();
+  guarantee->since = call.span.begin;
   if (call.guarantee != nullptr) *guarantee = *call.guarantee;
   uint64_t seen = call.is_mutation() ? reply.timestamp_ms : 0;
   if (reply.kind == ClientReply::Kind::kValue) {
@@ -127,13 +128,13 @@ std::shared_ptr<const SessionGuarantee> WeakRegisterOracle::implied_guarantee(
 }
 
 void WeakRegisterOracle::clear_acked_writes(uint32_t bucket) {
-  for (Key& key : keys_[bucket]) {
-    key.acked_writes.clear();
-    key.by_node.clear();
-  }
+  for (uint32_t key = 0; key < keys_[bucket].size(); ++key) on_possible_loss(bucket, key);
 }
 
-void WeakRegisterOracle::on_possible_loss(uint32_t bucket) { clear_acked_writes(bucket); }
+void WeakRegisterOracle::on_possible_loss(uint32_t bucket, uint32_t key) {
+  keys_[bucket][key].acked_writes.clear();
+  keys_[bucket][key].by_node.clear();
+}
 
 void WeakRegisterOracle::on_bucket_drop_begin(const Call&) {}
 

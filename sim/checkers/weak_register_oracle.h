@@ -26,7 +26,7 @@ class WeakRegisterOracle : public Oracle {
   void on_no_longer_queued(const Call& call, Step end) override;
   std::shared_ptr<const SessionGuarantee> implied_guarantee(const Call& call,
                                                             const ClientReply& reply) override;
-  void on_possible_loss(uint32_t bucket) override;
+  void on_possible_loss(uint32_t bucket, uint32_t key) override;
   void on_bucket_drop_begin(const Call& call) override;
   void on_bucket_drop_end(const Call& call, bool rejected) override;
   void on_bucket_drop_indeterminate(const Call& call, Step end) override;

@@ -144,6 +144,7 @@ void WeakSetOracle::on_no_longer_queued(const Call& call, Step end) {
 std::shared_ptr<const SessionGuarantee> WeakSetOracle::implied_guarantee(const Call& call,
                                                                          const ClientReply& reply) {
   auto guarantee = std::make_shared<SessionGuarantee>();
+  guarantee->since = call.span.begin;
   if (call.guarantee != nullptr) *guarantee = *call.guarantee;
   if (!call.is_mutation()) return guarantee;
   std::vector<SessionGuarantee::RequiredWrite>& parts = guarantee->required_writes;
@@ -160,10 +161,8 @@ std::shared_ptr<const SessionGuarantee> WeakSetOracle::implied_guarantee(const C
   return guarantee;
 }
 
-void WeakSetOracle::on_possible_loss(uint32_t bucket) {
-  for (Key& key : keys_[bucket]) {
-    for (WeakSetElementModel& element : key.elements) element.on_possible_loss();
-  }
+void WeakSetOracle::on_possible_loss(uint32_t bucket, uint32_t key) {
+  for (WeakSetElementModel& element : keys_[bucket][key].elements) element.on_possible_loss();
 }
 
 void WeakSetOracle::on_bucket_drop_begin(const Call&) {}
@@ -176,7 +175,7 @@ void WeakSetOracle::on_bucket_drop_end(const Call& call, bool rejected) {
 }
 
 void WeakSetOracle::on_bucket_drop_indeterminate(const Call& call, Step) {
-  on_possible_loss(call.bucket);
+  for (uint32_t key = 0; key < keys_[call.bucket].size(); ++key) on_possible_loss(call.bucket, key);
 }
 
 bool WeakSetOracle::listing_may_include(const Call& call, uint32_t key_index) const {

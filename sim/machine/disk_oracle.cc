@@ -13,7 +13,7 @@
 #include "core/types/redis/testing/redis_test_support.h"
 #include "core/vnode/state/stored_vnode.h"
 #include "proto/storage.pb.h"
-#include "sim/machine/journal_reader.h"
+#include "sim/machine/replica_reader.h"
 #include "sim/machine/trace.h"
 
 namespace vordb::sim {
@@ -154,6 +154,7 @@ void DiskOracle::check_entries(uint32_t node, const SimDiskImage& disk) {
 }
 
 void DiskOracle::check_redis_keys(uint32_t node, const SimDiskImage& disk) {
+  if (are_summaries_excused_) return findings_->record_excuse(Property::kRedisSummaries);
   for (Family family = kMetaFamily + 1; family < disk.records().family_count(); ++family) {
     // By the prefix of their record keys. Null if a record of the key is corrupt.
     std::map<std::string_view, std::optional<KeyState>> keys;

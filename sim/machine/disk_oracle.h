@@ -36,6 +36,9 @@ class DiskOracle {
   // Discards the state kept for a node whose disk was wiped or restored from an older copy.
   void reset_node(uint32_t node);
 
+  // Records that entries were lost or reverted, so that the summaries no longer match them.
+  void excuse_summaries() { are_summaries_excused_ = true; }
+
   // Records that the node uses this configuration.
   void on_configuration(uint32_t node, const Configuration& configuration);
 
@@ -70,6 +73,7 @@ class DiskOracle {
                                 const std::string& value, uint64_t timestamp_ms);
 
   BoundRef<Findings> findings_;
+  bool are_summaries_excused_ = false;
   std::map<std::pair<uint32_t, PlacementId>, VnodeSummary> vnodes_;
   // Maps each dot to a hash of the bucket and key that its mutation changed. Dots are unique only
   // within a placement.

@@ -161,6 +161,14 @@ void LinkMatrix::heal(uint32_t cause) {
   for (Link& link : links_) link.causes &= ~(1u << cause);
 }
 
+void LinkMatrix::reset_connections(uint32_t machine) {
+  for (uint32_t other = 0; other < machines_; ++other) {
+    ++at(machine, other).connection;
+    ++at(other, machine).connection;
+  }
+  ++stats_.resets;
+}
+
 void LinkMatrix::clog(uint32_t from, uint32_t to, uint64_t until_us) {
   Link& link = at(from, to);
   link.held_until_us = std::max(link.held_until_us, until_us);

@@ -124,6 +124,8 @@ class LinkMatrix {
   void cut(uint32_t cause, uint32_t from, uint32_t to, uint64_t until_us);
   void heal(uint32_t cause);
   bool is_connected(uint32_t from, uint32_t to) const { return at(from, to).causes == 0; }
+  // Resets all connections of a machine.
+  void reset_connections(uint32_t machine);
   // Holds all messages of one direction until `until_us`.
   void clog(uint32_t from, uint32_t to, uint64_t until_us);
   LinkFaultRates& fault_rates(uint32_t from, uint32_t to) { return at(from, to).fault_rates; }

@@ -86,8 +86,11 @@ const std::vector<Cell> kRequiredCells = {
 TEST_CASE("messages: a few runs cover the important receiver states" *
           doctest::test_suite("long")) {
   MessageCoverage all;
-  for (const char* name : {"everything", "membership-churn", "bootstrap", "bootstrap-by-seeds"}) {
-    const Scenario scenario = load_scenario(name, {{"/duration_ms", "4000"}});
+  const std::pair<std::string, std::string> shortened = {"/duration_ms", "4000"};
+  for (const Scenario& scenario :
+       {load_scenario("everything", {shortened}), load_scenario("membership-churn", {shortened}),
+        load_scenario("bootstrap", {shortened}),
+        load_scenario("bootstrap", {shortened, {"/nodes/bootstrap", "\"seeds\""}})}) {
     for (const uint64_t seed : {1, 2, 3}) {
       const RunResult result = std::make_unique<World>(scenario, seed)->run();
       for (const Violation& violation : result.findings.violations()) FAIL_CHECK(violation.text);

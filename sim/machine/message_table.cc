@@ -119,7 +119,7 @@ constexpr MessageSpec force_message(Inner body) {
       body, {{S::kRequestingJoin, S::kBootstrapping, S::kStoring, S::kSwitchingCluster,
               S::kRejoining, S::kJoining, S::kUp, S::kLeaving, S::kDown, S::kRemoved},
              {},
-             {}});
+             {S::kNoCluster}});
 }
 
 constexpr std::array<MessageSpec, kMessageTypeCount> kTable = {

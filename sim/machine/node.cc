@@ -23,6 +23,7 @@ namespace {
 
 constexpr uint64_t kMaxCompletionUs = 20;
 constexpr uint64_t kLinkReportUs = 100;
+constexpr uint64_t kOverloadDelayUs = 50'000;
 constexpr uint64_t kMaxTurnUs = 40;
 constexpr uint64_t kMaxTickJitterUs = 5'000;
 
@@ -147,8 +148,9 @@ void SimNode::boot() {
   knobs_ = host_->knobs_at_start(number_);
   for (uint16_t shard = 0; shard < options_.shards; ++shard) {
     interfaces_.push_back(
-        {SimClock(time_), SimNetwork(*this, options_.shards, stream_index(shard)),
-         SimDisk(disk_, shard), SimRandom(host_->chooser(), stream_index(shard)),
+        {SimClock(time_, cpu_cost_.script_step_us),
+         SimNetwork(*this, options_.shards, stream_index(shard)), SimDisk(disk_, shard),
+         SimRandom(host_->chooser(), stream_index(shard)),
          SimTelemetry(host_->trace(), telemetry_stats_, host_->now_us(), number_)});
   }
   is_up_ = true;
@@ -239,11 +241,11 @@ bool SimNode::change_cluster(const ClusterChange& change) {
   return true;
 }
 
-void SimNode::start_scrub() {
+void SimNode::start_scrub(NodeNumber trusted_node) {
   for (size_t index = 0; index < shards_.size(); ++index) {
     const auto shard = uint16_t(index);
     call_shard(shard, [&](Shard& target, Env& env) {
-      target.on_message({{ActorKind::kCoordinator, shard, {}}, ScrubCommand{}}, env);
+      target.on_message({{ActorKind::kCoordinator, shard, {}}, ScrubCommand{trusted_node}}, env);
     });
     after_call(shard);
   }
@@ -400,6 +402,7 @@ void SimNode::handle_request(uint16_t shard, uint64_t slot) {
       redis ? std::nullopt : codec_->decode(bytes, &request_id, &request);
   const ClientId id = next_client_++;
   open_requests_[id] = {client, request_id, request.key, shard, {}, bool(redis)};
+  if (open_requests_.size() > options_.max_requests_in_flight) last_overloaded_us_ = now_us();
   if (error.has_value()) {
     ClientReply rejection = ClientReply::from_error(*std::move(error));
     rejection.operation = request.operation;
@@ -486,6 +489,7 @@ void SimNode::handle(const Event& event) {
   const bool busy = !run_queue_.empty() || host_->now_us() < busy_until_ns_ / 1000;
   if (!busy || event.kind == EventKind::kDisk) return dispatch(event);
   run_queue_.push_back(event);
+  if (run_queue_delay_us() > kOverloadDelayUs) last_overloaded_us_ = now_us();
   if (run_queue_.size() == 1) schedule_cpu_free();
 }
 
@@ -537,6 +541,7 @@ void SimNode::handle_peer_message(const Event& event) {
   const std::optional<PeerBytes> arrived = host_->take_peer_message(event);
   pb::PeerMessage message;
   if (!arrived) return;
+  charge_cpu(1000ull * cpu_cost_.message_us);
   if (const absl::Status read = read_peer_message(arrived->bytes, &message); !read.ok()) {
     return host_->findings().record_violation(Property::kProtocolConformance,
                                               name_ + ": " + std::string(read.message()));

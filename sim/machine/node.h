@@ -72,6 +72,7 @@ class NodeHost {
   virtual std::shared_ptr<const Knobs> knobs_at_start(uint32_t node) = 0;
   // Whether the fault point (a hook that triggers rare behavior) fires this time.
   virtual bool should_fire(FaultPoint fault_point) = 0;
+  virtual void record_mark(Mark mark) = 0;
   // Reports that the process exited after a failed write, or failed to start.
   virtual void on_process_exit(uint32_t node) = 0;
 };
@@ -109,8 +110,9 @@ class SimNode : public SimNetworkHost, private Buggify {
   void report_link(LinkChanged link);
   // The ID with which the process identifies itself to peers. The node must be up.
   uint64_t peer_start_id() const { return interfaces_[0].network.start_id(); }
-  // Starts a scrub, which compares all partitions with their other owners. The node must be up.
-  void start_scrub();
+  // Starts a scrub, which compares all partitions with their other owners. The copies of
+  // `trusted_node` win, unless it is 0. The node must be up.
+  void start_scrub(NodeNumber trusted_node = 0);
 
   bool is_up() const { return is_up_; }
   uint64_t booted_at_us() const { return booted_at_us_; }
@@ -148,6 +150,8 @@ class SimNode : public SimNetworkHost, private Buggify {
   void set_cpu_cost(const CpuCost& cost) { cpu_cost_ = cost; }
   // The CPU time of all processes that have run on this machine.
   uint64_t cpu_us() const { return cpu_ns_ / 1000; }
+  // When the node last had more requests than it admits at once, or a backlog for its CPU.
+  uint64_t last_overloaded_us() const { return last_overloaded_us_; }
   // How long the oldest event in the run queue has waited.
   uint64_t run_queue_delay_us() const {
     return run_queue_.empty() ? 0 : now_us() - run_queue_.front().time_us;
@@ -203,6 +207,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   }
   // ---- Buggify
   bool should_fire(FaultPoint fault_point) override { return host_->should_fire(fault_point); }
+  void record_mark(Mark mark) override { host_->record_mark(mark); }
 
   // Runs `body` on the shard with its interfaces. If the trace has observers, also reports the
   // state changes that the call made.
@@ -210,6 +215,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   void call_shard(uint16_t shard, Body&& body) {
     Env env = this->env(shard);
     const uint64_t records_read = disk_.records_read();
+    const uint64_t script_us = interfaces_[shard].clock.used_cpu_us();
     if (host_->trace().has_observers()) {
       const Shard before = shards_[shard];
       body(shards_[shard], env);
@@ -219,6 +225,7 @@ class SimNode : public SimNetworkHost, private Buggify {
     }
     charge_cpu(1000 *
                (cpu_cost_.event_us + cpu_cost_.record_us * (disk_.records_read() - records_read)));
+    charge_cpu(1000 * (interfaces_[shard].clock.used_cpu_us() - script_us));
     report_configuration(shard);
     report_fallbacks();
   }
@@ -278,6 +285,7 @@ class SimNode : public SimNetworkHost, private Buggify {
   std::deque<Event> run_queue_;  // a kCpuFree is scheduled while it is not empty
   uint64_t busy_until_ns_ = 0;
   uint64_t cpu_ns_ = 0;
+  uint64_t last_overloaded_us_ = 0;
   uint64_t booted_at_us_ = 0;
   uint64_t keys_purged_ = 0;  // expired keys removed so far, to detect the next removal
   uint64_t boot_count_ = 0;

@@ -72,13 +72,19 @@ class NodeTime {
 
 class SimClock : public Clock {
  public:
-  explicit SimClock(const NodeTime& time) : time_(time) {}
+  // Each reading of the CPU time advances it by `cpu_step_us`.
+  explicit SimClock(const NodeTime& time, uint64_t cpu_step_us = 0)
+      : time_(time), cpu_step_us_(cpu_step_us) {}
   void attach(const NodeTime& time) { time_.bind(time); }
   uint64_t wall_ms() override { return time_->wall_ms() + uint64_t(time_->error_ms()); }
   uint64_t monotonic_us() override { return time_->monotonic_us(); }
+  uint64_t cpu_us() override { return used_cpu_us_ += cpu_step_us_; }
+  uint64_t used_cpu_us() const { return used_cpu_us_; }
 
  private:
   BoundRef<const NodeTime> time_;
+  uint64_t cpu_step_us_;
+  uint64_t used_cpu_us_ = 0;
 };
 
 }  // namespace vordb::sim

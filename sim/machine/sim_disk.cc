@@ -47,6 +47,6 @@ DiskBacklog SimDisk::backlog() { return checked_image().backlog(); }
 
 bool SimDisk::has_corruption() { return checked_image().corruption_detected(); }
 
-uint64_t SimDisk::position() { return checked_image().position(); }
+uint64_t SimDisk::position() { return checked_image().synced_groups(); }
 
 }  // namespace vordb::sim

@@ -204,8 +204,18 @@ DiskBacklog SimDiskImage::backlog() const {
   return backlog;
 }
 
+FreeSpace SimDiskImage::space_with(uint64_t used_bytes) const {
+  if (capacity_bytes_ == 0 || used_bytes <= capacity_bytes_ / 16 * 12) return FreeSpace::kEnough;
+  if (used_bytes <= capacity_bytes_ / 16 * 13) return FreeSpace::kLow;
+  return used_bytes <= capacity_bytes_ / 16 * 14 ? FreeSpace::kVeryLow : FreeSpace::kCritical;
+}
+
 FreeSpace SimDiskImage::free_space() {
-  if (space_ == SpaceLevel::kSufficient) return FreeSpace::kEnough;
+  if (space_ == SpaceLevel::kSufficient) {
+    const FreeSpace space = space_with(records_.bytes());
+    if (space != FreeSpace::kEnough) last_filled_us_ = *now_us_;
+    return space;
+  }
   ++fault_counts_[DiskFault::kNoSpace].observed;
   return space_ == SpaceLevel::kBelowReserve ? FreeSpace::kLow : FreeSpace::kCritical;
 }
@@ -222,7 +232,7 @@ std::pair<uint64_t, uint64_t> SimDiskImage::fingerprint() const {
     all.add(op);
   };
   add_records(records_);
-  all.add(position());
+  all.add(synced_groups());
   for (const Group* group : {&in_flight_, &queue_}) {
     all.add(group->size());
     for (const Commit& commit : *group) {
@@ -489,6 +499,13 @@ bool SimDiskImage::has_corrupt_record() const {
     }
   }
   return false;
+}
+
+void SimDiskImage::tamper(Family family, const std::string& key,
+                          const std::optional<std::string>& value) {
+  Batch batch;
+  value ? batch.put(family, key, *value) : batch.erase(family, key);
+  apply(batch, nullptr);
 }
 
 // ---- Replacing the contents

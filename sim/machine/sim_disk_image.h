@@ -24,8 +24,11 @@
 // - Corruption in the middle of a log: recovery either reports it (corrupt_store()) or, in the
 //   newest log, silently stops there, which is equivalent to restore() of an older copy.
 //
-// Not modeled: writes that the device acknowledges and then loses, corruption of keys, corruption
-// that compaction repairs or spreads, and running out of file descriptors.
+// - A record silently disappears or returns to an older version, as after a lost or misdirected
+//   write or a faulty compaction.
+// - The data fills the disk. A quarter of its capacity is the node's reserve.
+//
+// Not modeled: corruption of keys, and running out of file descriptors.
 #pragma once
 
 #include <cstdint>
@@ -111,12 +114,22 @@ class SimDiskImage {
   // `is_detectable`, reads of the data fail their checksum. Returns false if there are no records.
   bool inject_corruption(bool is_detectable, Family from_family = kMetaFamily);
   bool has_corrupt_record() const;
+  // Replaces a record without a trace, or deletes it if `value` is nullopt.
+  void tamper(Family family, const std::string& key, const std::optional<std::string>& value);
+  // Sets the size of the device in bytes; 0: unlimited.
+  void set_capacity(uint64_t bytes) { capacity_bytes_ = bytes; }
+  uint64_t capacity() const { return capacity_bytes_; }
+  // The free space with this much data.
+  FreeSpace space_with(uint64_t used_bytes) const;
+  // When the data last exceeded the space outside the reserve; 0: never.
+  uint64_t last_filled_us() const { return last_filled_us_; }
   // True if the store has detected corruption by itself; the value of Disk::has_corruption().
   bool corruption_detected() const { return corruption_detected_; }
   // Makes the next group write fail or, in `buffered` mode, the next group write or sync.
   void fail_next_write() { fail_next_write_ = true; }
   // The next read that needs the device fails.
   void fail_next_read() { fail_next_read_ = true; }
+  void cancel_write_failure() { fail_next_write_ = false; }
   // Makes open() fail until the disk is wiped or restored. Call only between a crash and open().
   void corrupt_store();
   // copy() is cheap and may be called at any time. It includes all groups reported as durable, even
@@ -128,6 +141,8 @@ class SimDiskImage {
   // ---- For invariant checkers. These bypass the node and do not count as reads.
   const SimRecordStore& records() const { return records_; }
   DiskBacklog backlog() const;
+  // Excludes unsynced groups, which may still be lost.
+  uint64_t synced_groups() const { return records_.group_count() - unsynced_groups_.size(); }
   // Returns the number of records read by all of the node's processes. An empty read counts as one.
   uint64_t records_read() const { return records_read_; }
   size_t pending_operations() const {
@@ -167,8 +182,6 @@ class SimDiskImage {
   SnapshotId open_snapshot();
   void close_snapshot(SnapshotId snapshot);
   FreeSpace free_space();
-  // Excludes unsynced groups, which may still be lost.
-  uint64_t position() const { return records_.group_count() - unsynced_groups_.size(); }
 
   bool chance(Decision decision, uint32_t per_million) const {
     return per_million != 0 && choices_.chance(decision, per_million);
@@ -210,6 +223,8 @@ class SimDiskImage {
   uint64_t start_id_ = 1;
   uint64_t records_read_ = 0;
   SpaceLevel space_ = SpaceLevel::kSufficient;
+  uint64_t capacity_bytes_ = 0;
+  uint64_t last_filled_us_ = 0;
   uint64_t stalled_until_us_ = 0;
   bool fail_next_write_ = false;
   bool fail_next_read_ = false;

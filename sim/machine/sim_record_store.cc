@@ -120,6 +120,7 @@ void SimRecordStore::update_digest(vordb::Family family, const SimRecord& record
   fingerprint.add(record.key);
   fingerprint.add(record.value);
   fingerprint.add(uint8_t(record.corruption));
+  bytes_ += (record.key.size() + record.value.size()) * times;
   digest_.first += fingerprint.digest().first * times;
   digest_.second += fingerprint.digest().second * times;
 }

@@ -71,6 +71,7 @@ class SimRecordStore {
   const RecordSet& family(vordb::Family family) const;
   uint16_t family_count() const { return uint16_t(families_.size()); }
   uint64_t size() const;
+  uint64_t bytes() const { return bytes_; }  // of all keys and values
 
   // A 128-bit sum of the hashes of all records, maintained incrementally.
   std::pair<uint64_t, uint64_t> digest() const { return digest_; }
@@ -84,6 +85,7 @@ class SimRecordStore {
 
   std::vector<std::shared_ptr<RecordSet>> families_;
   std::pair<uint64_t, uint64_t> digest_{0, 0};
+  uint64_t bytes_ = 0;
   uint64_t group_count_ = 0;
 };
 

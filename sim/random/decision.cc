@@ -155,7 +155,10 @@ constexpr const char* kDecisionNames[] = {"unnamed",
                                           "redis_command_count",
                                           "redis_received_bytes",
                                           "use_large_key",
-                                          "send_redis_request"};
+                                          "send_redis_request",
+                                          "is_fault_long",
+                                          "has_several_victims",
+                                          "cut_off_victims"};
 
 static_assert(std::size(kStreamNames) == kStreamKinds && std::size(kDecisionNames) == kDecisions);
 

@@ -225,8 +225,11 @@ enum class Decision : uint8_t {
   kRedisReceivedBytes,  // the input that a node receives before the client disconnects
   kUseLargeKey,
   kSendRedisRequest,
+  kIsFaultLong,
+  kHasSeveralVictims,
+  kCutOffVictims,  // a fault also separates its machines from all others
 };
-inline constexpr size_t kDecisions = size_t(Decision::kSendRedisRequest) + 1;
+inline constexpr size_t kDecisions = size_t(Decision::kCutOffVictims) + 1;
 const char* to_string(Decision decision);
 
 // The inverses of to_string(); nullopt for an unknown name.

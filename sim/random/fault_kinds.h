@@ -6,10 +6,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "core/base/fields.h"
 
 namespace vordb::sim {
+
+class ChoiceStream;
 
 enum class FaultKind : uint8_t {
   kCrash,          // kill -9: data in the kernel's page cache survives
@@ -36,8 +39,8 @@ enum class FaultKind : uint8_t {
   kBridge,       // two partitioned groups, and one machine that reaches both
   kRing,         // each machine reaches only its two neighbors
   kClog,         // a machine's links hold all messages for a while
-  kWipe,         // a machine restarts with an empty disk and rejoins
-  kRestore,      // a machine restarts with an older copy of its disk
+  kWipe,         // machines restart with empty disks and rejoin
+  kRestore,      // machines restart with older copies of their disks
   // ---- Administrative actions
   kJoin,              // a new machine joins
   kLeave,             // a machine leaves and is shut down as soon as that is allowed
@@ -48,6 +51,10 @@ enum class FaultKind : uint8_t {
   kAddressChangeAll,  // all machines change their addresses at once
   kClone,             // a second node is started on a clone of a machine's disk
   kRestart,           // a machine shuts down as on SIGTERM, and starts again
+  // ---- Faults that no node can detect by itself
+  kWrongClock,      // the clocks of one machine, several or a site are far off for a while
+  kLostRecord,      // a record disappears from a disk
+  kRevertedRecord,  // a record returns to an earlier version
   // ---- Faults of a whole site
   kIsolateSite,  // a site is cut off from all others
   kLoseSite,     // all its machines fail permanently, and it is removed, by force if necessary
@@ -80,7 +87,11 @@ constexpr bool is_planned_change(FaultKind kind) {
          kind == FaultKind::kRestart;
 }
 
-// Faults that start nodes at other addresses. They require a healthy, stable cluster.
+constexpr bool damages_record(FaultKind kind) {
+  return kind == FaultKind::kLostRecord || kind == FaultKind::kRevertedRecord;
+}
+
+// Faults that start nodes at other addresses.
 constexpr bool is_address_fault(FaultKind kind) {
   return kind >= FaultKind::kAddressChange && kind <= FaultKind::kClone;
 }
@@ -121,7 +132,7 @@ constexpr bool is_rare(CrashPoint point) {
 }
 const char* to_string(CrashPoint point);
 
-// The maximum durations of transient faults.
+// The maximum durations of transient faults, except for long ones (FaultPlan::long_fault_ms).
 inline constexpr uint64_t kMaxPauseUs = 5'000'000;
 inline constexpr uint64_t kMaxNetworkFaultUs = 6'000'000;
 // The maximum extra delay per message on a slow link.
@@ -139,9 +150,19 @@ struct FaultPlan {
   // Swarm testing: each fault kind, knob randomization, and the fault points as a whole are
   // independently disabled in half of the runs.
   bool swarm = true;
+  // The fraction of network faults, pauses and restarts that take up to `long_fault_ms`.
+  uint32_t long_fault_per_million = 0;
+  uint64_t long_fault_ms = 20'000;
   VORDB_FIELDS(FaultPlan, every_ms, targeted_crash_per_million, max_random_knobs,
-               fault_points_per_million, swarm)
+               fault_points_per_million, swarm, long_fault_per_million, long_fault_ms)
 };
+
+// Returns `usual_us`, or the duration of a long fault.
+uint64_t draw_long_duration(const ChoiceStream& choices, const FaultPlan& plan, uint64_t usual_us);
+
+// Returns one of `machines`, or sometimes several, or all that are in one of the `sites`.
+std::vector<uint32_t> draw_victims(const ChoiceStream& choices, std::vector<uint32_t> machines,
+                                   uint32_t sites);
 
 // The wait for a fault is uniform between 1 us and this value; 0: the fault is never scheduled.
 constexpr uint64_t longest_wait_us(const FaultPlan& plan, FaultKind kind) {

@@ -59,7 +59,9 @@ bool Shrinker::run_all() {
     const bool needs_faults = !enabled_fault_settings(best_.scenario).empty();
     if (i == 0 && needs_faults && !try_smaller_scenarios(false)) return false;
     if (!run_round()) return false;
-    if (!made_progress_) return true;
+    // A default may undo the reduction of a setting, so this stage is not part of every round.
+    if (!made_progress_) return reset_settings();
+    if (i == 0 && !reset_settings()) return false;
   }
   return false;
 }
@@ -364,6 +366,20 @@ constexpr Decision kSimplifiable[] = {Decision::kDisconnect,
 // Limits the granularity: one kind may have tens of thousands of decisions, each of little effect.
 constexpr size_t kParts = 16;
 
+// Returns the JSON pointers of the settings that the scenario states, except for its thresholds.
+std::vector<Json::json_pointer> stated_settings(const Scenario& scenario) {
+  std::vector<Json::json_pointer> pointers;
+  const Json json = Json::parse(scenario.text);
+  const Json flat = json.flatten();
+  for (const auto& [path, value] : flat.items()) {
+    const Json::json_pointer pointer(path);
+    if (!value.is_null() && json[pointer.parent_pointer()].is_object() && path != "/name" &&
+        !path.starts_with("/minimum") && !path.starts_with("/timeline"))
+      pointers.push_back(pointer);
+  }
+  return pointers;
+}
+
 uint64_t decisions_of(const CandidateRun& attempt) { return attempt.result.random_draws; }
 
 }  // namespace
@@ -438,6 +454,24 @@ bool Shrinker::reduce_settings() {
   return (node.shards == 1 || try_setting("/node/shards", 1)) &&
          (node.ring_size == 1 || try_setting("/node/ring_size", 1)) &&
          (node.scrub_interval_ms == 0 || try_setting("/node/scrub_interval_ms", 0));
+}
+
+bool Shrinker::reset_settings() {
+  begin_stage("defaults");
+  const SizeMetric settings = [this](const CandidateRun& attempt) {
+    const bool has_grown = attempt.scenario.workload.clients > size_.clients;
+    return has_grown ? UINT64_MAX : uint64_t(stated_settings(attempt.scenario).size());
+  };
+  const auto without = [&](size_t begin, size_t end) -> MaybeCandidate {
+    const std::vector<Json::json_pointer> all = stated_settings(best_.scenario);
+    Json json = Json::parse(best_.scenario.text);
+    for (size_t i = begin; i < end; ++i) json[all[i].parent_pointer()].erase(all[i].back());
+    auto scenario = parse_scenario(json.dump());
+    if (!scenario.ok()) return std::nullopt;
+    return Candidate{*std::move(scenario), best_.recording.run.seed,
+                     approximate_copy(best_.script())};
+  };
+  return minimize_list([&] { return size_t(settings(best_)); }, without, settings);
 }
 
 bool Shrinker::remove_buckets() {

@@ -1,8 +1,8 @@
 // Minimizes a failing simulation run. The shrinker first looks for the same failure in smaller
 // scenarios (fewer machines and clients, less time) with other seeds. It then applies delta
 // debugging (sim/replay/ddmin.h) to fault kinds, machines, clients, individual faults and
-// individual client calls, and finally simplifies the remaining random decisions. A candidate that
-// is smaller and still fails replaces the best run.
+// individual client calls. Finally it resets settings to their defaults, and simplifies the
+// remaining random decisions. A candidate that is smaller and still fails replaces the best run.
 #pragma once
 
 #include <cstdint>
@@ -76,6 +76,7 @@ class Shrinker {
   bool remove_clients();
   bool remove_buckets();
   bool reduce_settings();
+  bool reset_settings();
   bool simplify_values();
   bool remove_time();
   bool reduce_waits();

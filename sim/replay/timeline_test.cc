@@ -50,7 +50,7 @@ TEST_CASE("timeline: events are numbered consecutively and follow their causes")
     }
   }
   CHECK(caused > timeline.events.size() / 2);
-  CHECK(timeline.events.back().phase == "audit");
+  CHECK(timeline.events.back().phase == "probe");
   CHECK(timeline.is_complete);
   CHECK(timeline.outcome == run.result.outcome);
 }

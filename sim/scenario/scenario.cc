@@ -143,10 +143,22 @@ bool has_only_planned_changes(const Scenario& scenario) {
          scenario.open_loop.rate == 0 && scenario.timeline.empty();
 }
 
+uint64_t round_trip_us(const Scenario& scenario) {
+  uint64_t round_trip_ms = 0;
+  for (const WanLink& link : scenario.sites.links)
+    round_trip_ms = std::max(round_trip_ms, link.round_trip_ms);
+  return round_trip_ms * 1000;
+}
+
+uint64_t recovery_time_us(const Scenario& scenario) {
+  const NodeOptions& node = scenario.node;
+  return 4 * round_trip_us(scenario) +
+         std::max({uint64_t{5'000'000}, 5 * node.heartbeat_us(), 3'000 * node.sync_interval_ms,
+                   1000 * node.write_quorum_timeout_ms, 1000 * node.read_quorum_timeout_ms});
+}
+
 const std::vector<std::string>& registered_scenarios() {
-  static const std::vector<std::string> names = {"address-changes",
-                                                 "bootstrap",
-                                                 "bootstrap-by-seeds",
+  static const std::vector<std::string> names = {"bootstrap",
                                                  "bucket-changes",
                                                  "buckets",
                                                  "clocks-and-disks",
@@ -161,11 +173,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "partition-delay",
                                                  "partitions",
                                                  "permanent-faults",
-                                                 "planned-changes",
                                                  "redis",
-                                                 "rolling-upgrade",
-                                                 "sites-2x1",
-                                                 "sites-2x3",
                                                  "sites-3x3",
                                                  "stale-replicas",
                                                  "three-node-crashes",

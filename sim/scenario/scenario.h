@@ -44,8 +44,11 @@ struct RedisPlan {
   uint32_t clients = 0;
   uint32_t activity_per_million = 500'000;  // the chance that an idle client acts, every 5 ms
   uint32_t large_key_per_million = 0;
-  uint32_t site = 0;  // serves all commands whose replies depend on their order
-  VORDB_FIELDS(RedisPlan, clients, activity_per_million, large_key_per_million, site)
+  uint32_t site = 0;                  // serves all commands whose replies depend on their order
+  uint64_t flush_every_ms = 2'000;    // 0: never
+  std::vector<std::string> commands;  // the data commands to send; empty: all
+  VORDB_FIELDS(RedisPlan, clients, activity_per_million, large_key_per_million, site,
+               flush_every_ms, commands)
 };
 
 // The sites of a scenario. Machine m is in site m % names.size().
@@ -71,6 +74,7 @@ struct Scenario {
   uint64_t settle_ms = 2'000;        // fault-free time before the final read of all keys
   uint64_t converge_ms = 60'000;     // time limit for all replicas to converge
   NodeOptions node;
+  uint64_t disk_capacity_bytes = 0;  // 0: unlimited
   struct ClusterPlan {
     uint32_t count = 1;        // nodes that form the cluster before the load begins
     uint32_t spare_count = 0;  // additional nodes that may join during the load
@@ -101,8 +105,8 @@ struct Scenario {
                  full_run_ms)
   } minimum;
   VORDB_FIELDS(Scenario, text, name, seed, duration_ms, permanent_faults_ms, settle_ms, converge_ms,
-               node, nodes, sites, durability, workload, open_loop, redis, cost, faults, timeline,
-               enable_canary, minimum)
+               node, disk_capacity_bytes, nodes, sites, durability, workload, open_loop, redis,
+               cost, faults, timeline, enable_canary, minimum)
 };
 
 // Whether a bucket or the Redis clients depend on the site, so that it is never removed.
@@ -110,6 +114,12 @@ bool is_site_required(const Scenario& scenario, uint32_t site);
 
 // Whether nothing fails in the scenario: its nodes at most restart, upgrade, join and leave.
 bool has_only_planned_changes(const Scenario& scenario);
+
+// The longest round trip between two nodes; 0 within a local network.
+uint64_t round_trip_us(const Scenario& scenario);
+
+// The time within which the nodes notice that a fault has ended, and its last requests fail.
+uint64_t recovery_time_us(const Scenario& scenario);
 
 // Parses and validates a scenario. Each override is a JSON pointer and the value to set there, such
 // as {"/duration_ms", "2000"}. Returns InvalidArgument for the first error.

@@ -7,9 +7,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/join/bootstrap.h"
 #include "sim/scenario/scripted_step_check.h"
+#include "sim/workload/redis_commands.h"
 
 namespace vordb::sim {
 
@@ -52,14 +54,15 @@ absl::Status check_sites(const Scenario& scenario) {
     return setting_error("/nodes/min_serving",
                          absl::StrCat("counts the nodes of one site, and must be at most ",
                                       scenario.nodes.count / sites));
-  if (sites > 1 && scenario.permanent_faults_ms > 0)
-    return setting_error("/permanent_faults_ms", "must be 0 with sites: use lose_site_every_ms");
-  for (const WorkloadBucket& bucket : scenario.workload.buckets) {
-    if (bucket.recreate_during_run && scenario.faults.every_ms[size_t(FaultKind::kLoseSite)] > 0)
-      return setting_error("/faults/lose_site_every_ms",
-                           "must be 0 if a bucket has recreate_during_run, because a forced "
-                           "recovery may undo changes of buckets");
-  }
+  // A write with W + R > N takes up to four round trips.
+  const uint64_t min_timeout_ms = 5 * round_trip_us(scenario) / 1000;
+  if (scenario.sites.are_zones && std::min(scenario.node.write_quorum_timeout_ms,
+                                           scenario.node.read_quorum_timeout_ms) < min_timeout_ms)
+    return setting_error(
+        "/sites/round_trip_ms",
+        absl::StrCat("quorums that span zones would time out: raise "
+                     "/node/write_quorum_timeout_ms and /node/read_quorum_timeout_ms to at least ",
+                     min_timeout_ms));
   return absl::OkStatus();
 }
 
@@ -87,11 +90,12 @@ absl::Status check_bucket(const Scenario& scenario, size_t index) {
         "name", absl::StrCat("must be ", type.default_bucket, ", the default bucket of this type"));
   if (plan.is_default && config.ttl_seconds > 0)
     return bucket_error("ttl_seconds", "must be 0: default buckets have no TTL");
-  if (plan.change_quorums && (config.type != BucketType::kOrswot || config.ttl_seconds > 0 ||
-                              plan.recreate_during_run || scenario.workload.sites > 1))
-    return bucket_error(
-        "change_quorums",
-        "needs a set bucket without a TTL that is not recreated, and a single site");
+  if (plan.change_quorums &&
+      (config.type != BucketType::kOrswot || config.ttl_seconds > 0 || plan.recreate_during_run ||
+       (scenario.workload.sites > 1 && !plan.site)))
+    return bucket_error("change_quorums",
+                        "needs a set bucket without a TTL that is not recreated, and with several "
+                        "sites its `site`");
   if (plan.recreate_during_run && (plan.is_default || config.ttl_seconds > 0))
     return bucket_error("recreate_during_run",
                         "must be false for default buckets and buckets with a TTL");
@@ -204,6 +208,12 @@ absl::Status check_scenario(const Scenario& scenario) {
   if (absl::Status status = check_faults(scenario); !status.ok()) return status;
   if (absl::Status status = check_open_loop(scenario); !status.ok()) return status;
   if (absl::Status status = check_scripted_steps(scenario); !status.ok()) return status;
+  for (const std::string& name : scenario.redis.commands) {
+    if (std::ranges::count(redis_data_commands(), name) == 0)
+      return setting_error("/redis/commands",
+                           absl::StrCat("\"", name, "\" is not a data command: use one of ",
+                                        absl::StrJoin(redis_data_commands(), ", ")));
+  }
   if (scenario.workload.malicious_clients > scenario.workload.clients)
     return setting_error("/clients/malicious_clients", "must be at most /clients/count");
   if (scenario.permanent_faults_ms > 0 && scenario.nodes.count < 3)

@@ -113,6 +113,8 @@ void read_cost(const Json& json, CpuCost& cost) {
   read_number(json, "event_us", cost.event_us);
   read_number(json, "record_us", cost.record_us);
   read_number(json, "byte_ns", cost.byte_ns);
+  read_number(json, "message_us", cost.message_us);
+  read_number(json, "script_step_us", cost.script_step_us);
 }
 
 void read_node(const Json& json, NodeOptions& node, Scenario::Durability& durability) {
@@ -199,6 +201,8 @@ void read_sites(const Json& root, Scenario& scenario) {
 
 void read_faults(const Json& json, FaultPlan& faults) {
   read_value(json, "swarm", faults.swarm);
+  read_number(json, "long_fault_per_million", faults.long_fault_per_million);
+  read_number(json, "long_fault_ms", faults.long_fault_ms);
   read_number(json, "targeted_crash_per_million", faults.targeted_crash_per_million);
   read_number(json, "max_random_knobs", faults.max_random_knobs);
   read_number(json, "fault_points_per_million", faults.fault_points_per_million);
@@ -298,7 +302,11 @@ Scenario read_scenario(const Json& json) {
   read_value(json, "canary", scenario.enable_canary);
   read_nodes(child_of(json, "nodes"), scenario.nodes);
   read_node(child_of(json, "node"), scenario.node, scenario.durability);
+  read_number(child_of(json, "node"), "disk_capacity_bytes", scenario.disk_capacity_bytes);
   WorkloadPlan& workload = scenario.workload;
+  workload.response_deadline_ms =
+      std::max(workload.response_deadline_ms, 5'000 + scenario.node.write_quorum_timeout_ms +
+                                                  scenario.node.read_quorum_timeout_ms);
   for (const Json& bucket : child_of(json, "buckets"))
     read_bucket(bucket, scenario.node, workload.buckets.emplace_back());
   read_clients(child_of(json, "clients"), workload);
@@ -309,6 +317,8 @@ Scenario read_scenario(const Json& json) {
   read_number(child_of(json, "redis"), "activity_per_million", scenario.redis.activity_per_million);
   read_number(child_of(json, "redis"), "large_key_per_million",
               scenario.redis.large_key_per_million);
+  read_number(child_of(json, "redis"), "flush_every_ms", scenario.redis.flush_every_ms);
+  read_value(child_of(json, "redis"), "commands", scenario.redis.commands);
   read_cost(child_of(json, "cost"), scenario.cost);
   read_faults(child_of(json, "faults"), scenario.faults);
   read_sites(json, scenario);

@@ -110,14 +110,10 @@ TEST_CASE("schema: each setting is read into its own field, up to its maximum") 
     REQUIRE(before.ok());
     if (setting.pointer == "/$schema" || setting.pointer == "/description") continue;
     if (setting.pointer == "/timeline") continue;  // see sim/world/scripted_step_runner_test.cc
-    std::vector<std::string> values = {"true",
-                                       "false",
-                                       "changed",
-                                       "2",
-                                       "[\"converged\"]",
-                                       "[\"spike\"]",
-                                       R"(["a", "b"])",
-                                       R"([{"from": "a", "to": "changed", "round_trip_ms": 3}])"};
+    std::vector<std::string> values = {
+        "true",      "false",           "changed",
+        "2",         "[\"converged\"]", "[\"spike\"]",
+        "[\"GET\"]", R"(["a", "b"])",   R"([{"from": "a", "to": "changed", "round_trip_ms": 3}])"};
     for (const char* bound : {"maximum", "minimum"}) {
       if (setting.schema->contains(bound)) values.push_back((*setting.schema)[bound].dump());
     }
@@ -145,7 +141,10 @@ TEST_CASE("schema: each setting is read into its own field, up to its maximum") 
 }
 
 TEST_CASE("schema: lists the same names and limits as the code") {
-  std::set<std::string> faults = {"swarm", "max_random_knobs", "fault_points_per_million"};
+  std::set<std::string> faults = {"swarm",
+
+                                  "long_fault_ms", "long_fault_per_million", "max_random_knobs",
+                                  "fault_points_per_million"};
   for (int kind = 0; kind < kFaultKinds; ++kind) faults.insert(fault_setting_name(FaultKind(kind)));
   CHECK(names_of(settings_of("faults")) == faults);
 

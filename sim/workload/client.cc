@@ -243,8 +243,14 @@ void SimClient::on_error(const ClientError& error) {
   }
   Call& call = *current_call_;
   const bool rejected = error.outcome == Outcome::kRejected;
+  // The audit cannot wait for a repair by an operator, or for more nodes.
+  const bool is_permanent =
+      call.is_audit &&
+      (error.code == ErrorCode::kCorrupt || (error_causes.corruption && host_->node_count() == 1) ||
+       keyspace_.bucket(call.bucket).config.write_quorum > error_causes.site_size);
   const bool final_rejection =
-      rejected && (!call.is_mutation() || call.attempts <= 1) && mode_ != Mode::kScript;
+      is_permanent ||
+      (rejected && (!call.is_mutation() || call.attempts <= 1) && mode_ != Mode::kScript);
   const bool is_bucket_error =
       error.code == ErrorCode::kBucketNotFound || error.code == ErrorCode::kBucketExists;
   if (final_rejection || (rejected && is_bucket_error && call.attempts <= 1)) {
@@ -458,6 +464,7 @@ void SimClient::send_pipelined() {
     report_begin(call, host_->step());
   } else {
     ++stats_->pipeline_waits;
+    call.clock_bounds = host_->clock_bounds();
   }
   if (host_->is_tracing()) trace_call(call, "pipelined");
   host_->send_request(index_, call.node, call.user,
@@ -478,8 +485,10 @@ void SimClient::promote_pipelined() {
   is_waiting_ = true;
   listed_keys_.clear();
   if (!pipelined.has_begun) {
-    // The call cannot read or write anything before the next event.
+    // The call cannot read or write anything before the next event, but may have its timestamp.
+    const uint64_t sent_ms = pipelined.call.clock_bounds.low_ms;
     report_begin(pipelined.call, host_->step() + 1);
+    pipelined.call.clock_bounds.low_ms = std::min(sent_ms, pipelined.call.clock_bounds.low_ms);
     sent_at_us_ = host_->now_us();
   }
   current_call_ = std::move(pipelined.call);

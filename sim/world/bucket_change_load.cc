@@ -17,16 +17,19 @@ constexpr uint64_t kMaxCommandPauseUs = 1'000'000;
 
 }  // namespace
 
-BucketChangeLoad::BucketChangeLoad(const Scenario& scenario) {
+BucketChangeLoad::BucketChangeLoad(const Scenario& scenario) : sites_(scenario.workload.sites) {
   for (const WorkloadBucket& plan : scenario.workload.buckets) {
-    if (plan.change_quorums && !bucket_) bucket_ = plan.config;
+    if (!plan.change_quorums || bucket_) continue;
+    bucket_ = plan.config;
+    site_ = plan.site.value_or(0);
   }
 }
 
 void BucketChangeLoad::step(FaultHost& host, const ChoiceStream& choices, uint64_t now_us) {
   std::vector<uint32_t> machines = host.machines_in_service();
   std::erase_if(machines, [&](uint32_t machine) {
-    return !host.machine(machine).is_up() || !host.accepts_clients(machine);
+    return !host.machine(machine).is_up() || !host.accepts_clients(machine) ||
+           machine % sites_ != site_;
   });
   if (machines.empty()) return;
   const uint32_t machine = machines[choices.below(Decision::kMachine, machines.size())];
@@ -65,6 +68,7 @@ void BucketChangeLoad::record_reply(uint32_t client, uint32_t tag, const ClientR
   std::vector<std::string>& known = known_[request.key];
   if (!request.is_read) return known.push_back(absl::StrCat(tag));
   if (request.period == 0 || request.period != strict_period_) return;
+  if (is_excused_) return findings.record_excuse(Property::kQuorumReadYourWrites);
   findings.record_check(Property::kQuorumReadYourWrites, request.required != 0);
   std::set<std::string> returned(reply.items.begin(), reply.items.end());
   for (size_t i = 0; i < request.required; ++i) {

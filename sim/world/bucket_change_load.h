@@ -35,6 +35,8 @@ class BucketChangeLoad {
   void record_command_reply(const ClusterChangeReply& reply);
   // Excuses all earlier writes, which may have had W = 1.
   void record_disk_loss();
+  // Ends the checks, because the stored data or the quorums have become unreliable.
+  void excuse() { is_excused_ = true; }
 
  private:
   // A request or command is abandoned when the process that has received it ends.
@@ -66,6 +68,9 @@ class BucketChangeLoad {
   }
 
   std::optional<BucketConfig> bucket_;
+  uint32_t sites_;
+  uint32_t site_ = 0;  // serves all requests
+  bool is_excused_ = false;
   std::array<std::optional<Request>, 16> requests_;  // by client
   uint32_t last_tag_ = 0;
   std::map<uint32_t, std::vector<std::string>> known_;  // by key: acknowledged or returned elements

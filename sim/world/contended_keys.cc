@@ -56,17 +56,21 @@ ContendedKeys::KeyId ContendedKeys::pick(size_t database, const Bucket& bucket, 
   return next_key_++;
 }
 
-uint64_t ContendedKeys::begin(KeyId id, std::vector<RedisCommand> commands) {
+uint64_t ContendedKeys::begin(KeyId id, std::vector<RedisCommand> commands, int64_t low_ms) {
   Key& key = keys_.at(id);
   --key.remaining_operations;
   ++key.running_operations;
-  return key.history.begin(std::move(commands));
+  return key.history.begin(std::move(commands), low_ms);
+}
+
+void ContendedKeys::record_clock(int64_t low_ms) {
+  for (auto& [id, key] : keys_) key.history.record_clock(low_ms);
 }
 
 void ContendedKeys::end(KeyId id, uint64_t operation, const std::optional<RedisValue>& reply,
-                        Findings& findings) {
+                        RedisTime time, Findings& findings) {
   Key& key = keys_.at(id);
-  key.history.end(operation, reply);
+  key.history.end(operation, reply, time);
   if (--key.running_operations != 0 || accepts_operation(id)) return;
   key.remaining_operations = 0;
   key.history.check_and_excuse(findings);
@@ -110,13 +114,15 @@ std::optional<ContendedKeys::Resumption> ContendedKeys::begin_snapshot(
   return std::nullopt;
 }
 
-void ContendedKeys::end_snapshot(KeyId id, const std::optional<RedisValue>& reply) {
+void ContendedKeys::end_snapshot(KeyId id, std::optional<RedisModel> state) {
   Key& key = keys_.at(id);
   key.running_operations = 0;
   if (!std::exchange(key.is_reading_snapshot, false)) return;
   key.last_fallback.reset();
-  if (reply && key.history.open_operations() < kMaxOpenOperations && key.history.resume(*reply))
+  if (state && key.history.open_operations() < kMaxOpenOperations) {
+    key.history.resume(*std::move(state));
     key.remaining_operations = kCheckedOperations;
+  }
   remove_unused_keys();
 }
 
@@ -135,7 +141,13 @@ void ContendedKeys::record_fallback(uint64_t key_hash, FaultHost& host, uint64_t
 }
 
 void ContendedKeys::retire_all(Findings& findings) {
+  retire_if([](size_t, const std::string&) { return true; }, findings);
+}
+
+void ContendedKeys::retire_if(absl::FunctionRef<bool(size_t, const std::string&)> matches,
+                              Findings& findings) {
   for (auto& [id, key] : keys_) {
+    if (!matches(key.database, key.history.key())) continue;
     key.history.check_and_excuse(findings);
     key.remaining_operations = 0;
     key.last_fallback.reset();

@@ -3,7 +3,7 @@
 //
 // A key is excused from the moment that a node counts a fallback for it. The checks resume once its
 // home must have fetched the writes of all peers again, which is after the home has restarted or
-// changed. The loss of a disk ends the checks of all existing keys.
+// changed. The loss of one of its writes with a disk ends its checks.
 // Labels such as H6 refer to rules in docs/internals/homes.md.
 #pragma once
 
@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "sim/checkers/redis_history.h"
 #include "sim/world/fault_injector.h"
 
@@ -31,9 +32,10 @@ class ContendedKeys {
   size_t database(KeyId id) const { return keys_.at(id).database; }
 
   // Record the call and the end of an operation, as in RedisHistory.
-  uint64_t begin(KeyId id, std::vector<RedisCommand> commands);
-  void end(KeyId id, uint64_t operation, const std::optional<RedisValue>& reply,
+  uint64_t begin(KeyId id, std::vector<RedisCommand> commands, int64_t low_ms);
+  void end(KeyId id, uint64_t operation, const std::optional<RedisValue>& reply, RedisTime time,
            Findings& findings);
+  void record_clock(int64_t low_ms);
 
   // An excused key whose checks can resume from a snapshot that is read through `machine`.
   struct Resumption {
@@ -41,11 +43,13 @@ class ContendedKeys {
     uint32_t machine = 0;
   };
   std::optional<Resumption> begin_snapshot(FaultHost& host, const std::vector<uint32_t>& machines);
-  void end_snapshot(KeyId id, const std::optional<RedisValue>& reply);
+  void end_snapshot(KeyId id, std::optional<RedisModel> state);
 
   void record_fallback(uint64_t key_hash, FaultHost& host, uint64_t now_us, Findings& findings);
   // Checks all keys, and stops using them.
   void retire_all(Findings& findings);
+  // Likewise for the keys whose database and name match.
+  void retire_if(absl::FunctionRef<bool(size_t, const std::string&)> matches, Findings& findings);
 
  private:
   // The newest configuration epoch and the time when a fallback was executed.

@@ -8,9 +8,7 @@
 #include "core/storage/codec.h"
 #include "core/storage/hlc_upper_bounds.h"
 #include "core/storage/record_keys.h"
-#include "core/vnode/state/stored_vnode.h"
-#include "proto/storage.pb.h"
-#include "sim/machine/journal_reader.h"
+#include "sim/machine/replica_reader.h"
 
 namespace vordb::sim {
 
@@ -34,30 +32,16 @@ std::string text_of(const crdt::VnodeClock& clock) {
   return text.empty() ? "(empty)" : text;
 }
 
-// Returns an empty clock if the stored state is corrupt, missing or dropped.
-crdt::VnodeClock clock_of(const SimDiskImage& disk, PlacementId id) {
-  const SimRecordStore::RecordSet& records = disk.records().family(kMetaFamily);
-  const ReadRequest range = vnode::stored_vnode_request(id);
-  vnode::StoredVnode stored;
-  for (auto at = records.lower_bound(range.begin); at != records.end() && (*at)->key < range.end;
-       ++at) {
-    if (!stored.add_record(id, {(*at)->key, (*at)->value}).ok()) return {};
-  }
-  if (auto journaled = journaled_dots(disk)) stored.clock.join((*journaled)[id]);
-  return stored.record.dropped() ? crdt::VnodeClock{} : stored.clock;
-}
-
 using Entries = std::vector<std::pair<std::string_view, std::string_view>>;
 
 // Views into the disk's records.
-Entries entries_of(const SimDiskImage& disk, PlacementId id) {
-  const std::string begin = vnode::table_begin(id, vnode::Table::kEntries);
-  const std::string end = vnode::table_end(id, vnode::Table::kEntries);
+Entries entries_of(const SimDiskImage& disk, PlacementId id, const Configuration& configuration,
+                   const std::set<StoredKey>& excused) {
   Entries entries;
-  for (Family family = kMetaFamily + 1; family < disk.records().family_count(); ++family) {
-    const SimRecordStore::RecordSet& records = disk.records().family(family);
-    for (auto at = records.lower_bound(begin); at != records.end() && (*at)->key < end; ++at)
-      entries.emplace_back((*at)->key, (*at)->value);
+  for (const SimRecord* record : stored_entries(disk.records(), id)) {
+    if (excused.empty() ||
+        !excused.contains(key_of_entry(configuration, record->key).value_or(StoredKey{})))
+      entries.emplace_back(record->key, record->value);
   }
   return entries;
 }
@@ -142,9 +126,14 @@ std::string why_not_connected(const std::vector<const SimNode*>& nodes) {
 }
 
 std::string why_not_converged(const std::vector<const SimNode*>& nodes,
-                              const Configuration& configuration) {
+                              const Configuration& configuration,
+                              const std::set<StoredKey>& excused) {
   std::map<std::string, const SimNode*> by_name;
-  for (const SimNode* node : nodes) by_name[node->options().node_id] = node;
+  std::map<uint32_t, std::map<PlacementId, crdt::VnodeClock>> clocks;
+  for (const SimNode* node : nodes) {
+    by_name[node->options().node_id] = node;
+    clocks[node->number()] = stored_clocks(node->disk());
+  }
   for (uint8_t n = 1; n <= kMaxReplication; ++n) {
     if (configuration.replication_since[n - 1] == 0) continue;
     for (size_t p = 0; p < configuration.partitions.size(); ++p) {
@@ -163,7 +152,7 @@ std::string why_not_converged(const std::vector<const SimNode*>& nodes,
       }
       const SimNode* first = nullptr;
       for (const SimNode* node : nodes) {
-        const Entries entries = entries_of(node->disk(), id);
+        const Entries entries = entries_of(node->disk(), id, configuration, excused);
         if (!owns.contains(node)) {
           if (entries.empty()) continue;
           return label_of(id) + ": " + label_of(*node) + " is not an owner but holds " +
@@ -173,14 +162,14 @@ std::string why_not_converged(const std::vector<const SimNode*>& nodes,
           first = node;
           continue;
         }
-        const crdt::VnodeClock clock = clock_of(node->disk(), id);
-        const crdt::VnodeClock theirs = clock_of(first->disk(), id);
+        const crdt::VnodeClock& clock = clocks[node->number()][id];
+        const crdt::VnodeClock& theirs = clocks[first->number()][id];
         const std::string between =
             label_of(id) + ": " + label_of(*first) + " and " + label_of(*node);
         if (clock != theirs)
           return between + " have different vnode clocks: " + text_of(theirs) + " and " +
                  text_of(clock);
-        const Entries others = entries_of(first->disk(), id);
+        const Entries others = entries_of(first->disk(), id, configuration, excused);
         if (entries != others) return between + ": " + first_difference(others, entries);
       }
     }

@@ -5,11 +5,13 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "core/cluster/config/configuration.h"
 #include "sim/machine/node.h"
+#include "sim/world/fault_budget.h"
 
 namespace vordb::sim {
 
@@ -22,9 +24,10 @@ std::string why_not_connected(const std::vector<const SimNode*>& nodes);
 
 // Converged: the owners of each placement (partition and replication factor) have durably merged
 // the same mutations into identical entries, and no other node stores entries of the placement.
-// Requires a settled cluster.
+// The entries of `excused` keys may differ. Requires a settled cluster.
 std::string why_not_converged(const std::vector<const SimNode*>& nodes,
-                              const Configuration& configuration);
+                              const Configuration& configuration,
+                              const std::set<StoredKey>& excused = {});
 
 // Returns the highest hybrid logical clock (HLC) upper bound stored on the disk. After a restart,
 // the clock resumes from that bound.

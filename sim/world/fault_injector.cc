@@ -11,6 +11,9 @@ namespace {
 constexpr uint64_t kMaxTargetedDelayUs = 400;
 constexpr uint32_t kScriptedCutCause = LinkMatrix::kMaxCutCauses - 1;
 constexpr uint64_t kRetryUs = 300'000;
+// Peers close a connection that has been silent for this many heartbeat intervals.
+constexpr uint64_t kSilentHeartbeats = 10;
+constexpr uint64_t kResetLeadUs = 1'000;  // before the paused node resumes
 
 // Returns a duration below `short_us` or, with probability `per_million`, below `long_us`.
 uint64_t draw_length(const ChoiceStream& choices, uint32_t per_million, uint64_t long_us,
@@ -64,8 +67,10 @@ void FaultInjector::stop(uint64_t now_us) {
     node.time().set_drift(0);
     node.disk().set_space(SimDiskImage::SpaceLevel::kSufficient);
     node.disk().knobs() = SimDiskKnobs{};
+    node.disk().cancel_write_failure();
     machine_faults_[machine].no_space.end(now_us);
   }
+  correct_clocks();
   host_->links().clear_faults();
   if (active_network_faults_ > 0) network_fault_end_us_ = now_us;
   active_network_faults_ = scripted_partitions_ = 0;
@@ -136,6 +141,52 @@ void FaultInjector::step_clock(uint32_t machine) {
                      std::to_string(by_ms) + " ms at n" + std::to_string(machine), 0);
 }
 
+// The end of the fault names machine 1, and the end of its cut machine 0.
+void FaultInjector::set_wrong_clocks(uint64_t now_us) {
+  constexpr FaultKind kind = FaultKind::kWrongClock;
+  const ChoiceStream choices = injection_choices(kind);
+  // A faulty time source usually fails again, so the other machines keep their guarantees.
+  if (wrong_clocks_.empty() || choices.chance(Decision::kHasSeveralVictims, 200'000))
+    wrong_clocks_ = draw_victims(choices, host_->machines_in_service(), limits_.sites);
+  const std::vector<uint32_t>& victims = wrong_clocks_;
+  // The effect of a large error outlasts the load.
+  const uint64_t scale = choices.chance(Decision::kIsClockStepLarge, 500'000) ? 4 : 1;
+  auto error_ms = int64_t(limits_.clock_tolerance_ms +
+                          scale * choices.between(Decision::kClockStep, 4'000, 8'000));
+  if (choices.chance(Decision::kIsClockBehind, 200'000)) error_ms = -error_ms;
+  const uint64_t duration_us = 1 + choices.below(Decision::kDuration, 20 * limits_.heartbeat_us);
+  std::string text = std::to_string(error_ms) + " ms at";
+  for (const uint32_t machine : victims) {
+    host_->machine(machine).time().set_error_ms(error_ms);
+    text += " n" + std::to_string(machine);
+  }
+  has_wrong_clock_ = true;
+  ++stats_.injections[size_t(kind)];
+  host_->trace_fault(kind, text, duration_us);
+  record_and_rearm(kind, now_us, now_us + duration_us);
+  host_->schedule_fault(kind, 1, duration_us, true);
+  if (choices.chance(Decision::kCutOffVictims, 500'000)) cut_off(kind, victims);
+  // A process that starts with a wrong clock has no earlier reading that contradicts it.
+  if (!choices.chance(Decision::kIsKill, 400'000)) return;
+  for (const uint32_t machine : victims)
+    host_->crash(machine, SimDiskImage::CrashKind::kKill, "restart with a wrong clock");
+}
+
+void FaultInjector::correct_clocks() {
+  if (!std::exchange(has_wrong_clock_, false)) return;
+  for (uint32_t machine = 0; machine < limits_.machines; ++machine)
+    host_->machine(machine).time().set_error_ms(0);
+}
+
+void FaultInjector::cut_off(FaultKind kind, const std::vector<uint32_t>& machines) {
+  const uint64_t duration_us =
+      1 + injection_choices(kind).below(Decision::kDuration, 3'000'000 + 30 * limits_.heartbeat_us);
+  const std::string text = network_.cut_off(kind, machines);
+  ++active_network_faults_;
+  host_->trace_fault(kind, text + " for " + std::to_string(duration_us) + " us", duration_us);
+  host_->schedule_fault(kind, 0, duration_us, true);
+}
+
 void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool is_end, uint64_t now_us) {
   if (!is_running_) return;
   if (is_end) return end(kind, machine, now_us);
@@ -150,9 +201,10 @@ void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool is_end, uint64
     rates_.record_due(kind, now_us);
     return host_->schedule_fault(kind, 0, kRetryUs, false);
   }
-  // In a cluster, bit rot requires the other machines to be healthy, like the loss of a disk.
-  const bool needs_settled = kind == FaultKind::kBitRot && limits_.machines > 1;
-  if (is_membership_fault(kind) || is_address_fault(kind) || needs_settled) {
+  if (kind == FaultKind::kWrongClock) return set_wrong_clocks(now_us);
+  // In a cluster, bit rot is handled like the loss of a disk.
+  const bool loses_disk = kind == FaultKind::kBitRot && limits_.machines > 1;
+  if (is_membership_fault(kind) || is_address_fault(kind) || damages_record(kind) || loses_disk) {
     rates_.record_due(kind, now_us);
     if (!host_->change_membership(kind)) return host_->schedule_fault(kind, 0, kRetryUs, false);
     ++stats_.injections[size_t(kind)];
@@ -179,21 +231,40 @@ void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool is_end, uint64
 }
 
 void FaultInjector::end(FaultKind kind, uint32_t machine, uint64_t now_us) {
-  if (is_network_fault(kind)) {
+  if (kind == FaultKind::kPause) return host_->reset_connections(machine);
+  if (kind == FaultKind::kWrongClock && machine == 1) {
+    correct_clocks();
+  } else if (kind != FaultKind::kNoSpace) {
     network_.end(kind);
     --active_network_faults_;
     network_fault_end_us_ = now_us;
+    if (!is_network_fault(kind)) return host_->trace_fault(kind, "the cut has ended", 0);
   } else {
     machine_faults_[machine].no_space.end(now_us);
     host_->machine(machine).disk().set_space(SimDiskImage::SpaceLevel::kSufficient);
   }
   host_->trace_fault(kind, "ended", 0);
   schedule_next(kind);
+  follow_with_change(kind);
+}
+
+// Independent timing would rarely start a membership change during the recovery from a fault.
+void FaultInjector::follow_with_change(FaultKind ended) {
+  std::vector<FaultKind> kinds;
+  for (int kind = 0; kind < kFaultKinds; ++kind) {
+    if (stats_.enabled[size_t(kind)] && is_membership_fault(FaultKind(kind)))
+      kinds.push_back(FaultKind(kind));
+  }
+  const ChoiceStream choices = injection_choices(ended);
+  if (kinds.empty() || !choices.chance(Decision::kInjectFault, 250'000)) return;
+  const FaultKind kind = kinds[choices.below(Decision::kTarget, kinds.size())];
+  stats_.injections[size_t(kind)] += host_->change_membership(kind);
 }
 
 void FaultInjector::inject_network(FaultKind kind, uint64_t now_us) {
-  const uint64_t duration_us =
+  const uint64_t usual_us =
       50'000 + draw_length(injection_choices(kind), 150'000, kMaxNetworkFaultUs, 1'500'000);
+  const uint64_t duration_us = draw_long_duration(injection_choices(kind), plan_, usual_us);
   const std::string text = network_.begin(kind, host_->machines_in_service(), now_us + duration_us);
   rates_.record_due(kind, now_us);
   if (text.empty()) return host_->schedule_fault(kind, 0, kRetryUs, false);
@@ -212,6 +283,8 @@ void FaultInjector::record_stall(uint64_t now_us, uint64_t duration_us) {
 void FaultInjector::pause(uint32_t machine, uint64_t now_us, uint64_t duration_us) {
   record_stall(now_us, duration_us);
   host_->machine(machine).pause(now_us + duration_us);
+  if (duration_us > kSilentHeartbeats * limits_.heartbeat_us)
+    host_->schedule_fault(FaultKind::kPause, machine, duration_us - kResetLeadUs, true);
   host_->trace_fault(FaultKind::kPause,
                      std::to_string(duration_us) + " us at n" + std::to_string(machine),
                      duration_us);
@@ -264,13 +337,16 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
       node.time().set_drift(ppm);
       return host_->trace_fault(kind, std::to_string(ppm) + " ppm" + where, 0);
     }
-    case FaultKind::kPause:
-      return pause(machine, now_us,
-                   1000 + draw_length(injection_choices(kind), 100'000, kMaxPauseUs, 300'000));
+    case FaultKind::kPause: {
+      const uint64_t usual_us =
+          1000 + draw_length(injection_choices(kind), 100'000, kMaxPauseUs, 300'000);
+      return pause(machine, now_us, draw_long_duration(injection_choices(kind), plan_, usual_us));
+    }
     case FaultKind::kSlowDisk: {
       const uint64_t duration_us =
           1000 + draw_length(injection_choices(kind), 100'000, 3'000'000, 300'000);
       record_stall(now_us, duration_us);
+      disk_stall_end_us_ = std::max(disk_stall_end_us_, now_us + duration_us);
       node.disk().stall(now_us + duration_us);
       return host_->trace_fault(kind, std::to_string(duration_us) + " us" + where, duration_us);
     }

@@ -2,10 +2,7 @@
 // including crashes at crash points (critical steps of a node). It counts injections, so that a
 // configured fault that never occurs is noticed.
 //
-// The cluster must not lose data under these faults: crashes of any number of machines, power
-// losses (with `fsync` durability), clock errors within the tolerance, pauses, slow or full disks,
-// failed syncs, and all network faults. A disk is lost or corrupted only while the cluster is
-// healthy and stable, so that two replicas are never lost at once (see sim/world/sim_operator.h).
+// Faults overlap freely. sim/world/fault_budget.h decides which guarantees the cluster then owes.
 // After read errors, or corruption in a single-node cluster, requests may fail, but must never
 // return wrong data.
 #pragma once
@@ -15,6 +12,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "sim/checkers/call.h"
 #include "sim/machine/event_queue.h"
 #include "sim/machine/node.h"
 #include "sim/random/bound_ref.h"
@@ -48,10 +46,13 @@ class FaultHost {
   virtual bool accepts_clients(uint32_t machine) const = 0;
   virtual SimNode& machine(uint32_t index) = 0;
   virtual LinkMatrix& links() = 0;
+  virtual ClockBounds clock_bounds() const = 0;
   // Schedules the start of a fault, or its end if `is_end` is set.
   virtual void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool is_end) = 0;
   virtual void crash(uint32_t machine, SimDiskImage::CrashKind kind, const char* reason) = 0;
   virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
+  // Closes the connections of a node, which then reopens them one by one.
+  virtual void reset_connections(uint32_t machine) = 0;
   // Shuts the node down as SIGTERM does, and starts it again.
   virtual void restart(uint32_t machine) = 0;
   // False while a careful operator would wait for an earlier change to complete.
@@ -70,6 +71,9 @@ class FaultInjector {
     uint64_t duration_ms = 0;
     uint32_t machines = 1;
     int64_t clock_offset_ms = 0;  // the maximum offset of a wall clock, in either direction
+    uint32_t sites = 1;
+    uint64_t clock_tolerance_ms = 0;  // a wrong clock is off by more than this
+    uint64_t heartbeat_us = 0;
   };
 
   FaultInjector(const FaultPlan& plan, const Limits& limits, Chooser& chooser, FaultHost& host);
@@ -97,6 +101,8 @@ class FaultInjector {
   void partition(uint32_t machine, const std::vector<uint32_t>& others, const std::string& text,
                  uint64_t duration_us);
   void heal_partitions(uint64_t now_us);
+  // Separates the machines from all others until they have given up waiting for them.
+  void cut_off(FaultKind kind, const std::vector<uint32_t>& machines);
 
   FaultStats stats(uint64_t now_us) const;
   bool is_enabled(FaultKind kind) const { return stats_.enabled[size_t(kind)]; }
@@ -122,6 +128,12 @@ class FaultInjector {
            stalled_until_us_ >= time_us;
   }
   uint64_t last_fault_end_us() const { return std::max(network_fault_end_us_, stalled_until_us_); }
+  // Like had_fault_since(), but ignores pauses.
+  bool had_device_fault_since(uint64_t time_us) const {
+    return active_network_faults_ > 0 ||
+           std::max(network_fault_end_us_, disk_stall_end_us_) >= time_us;
+  }
+  bool has_wrong_clock() const { return has_wrong_clock_; }
   bool is_running() const { return is_running_; }
   // The number of calls to stop(). Fault events scheduled in an earlier period are ignored.
   uint64_t period() const { return period_; }
@@ -156,6 +168,9 @@ class FaultInjector {
   }
   SimDiskImage::CrashKind crash_kind(FaultKind kind);
   void step_clock(uint32_t machine);
+  void set_wrong_clocks(uint64_t now_us);
+  void correct_clocks();
+  void follow_with_change(FaultKind ended);
   void upgrade_next(uint32_t machine);
   void inject(FaultKind kind, uint32_t machine, uint64_t now_us);
   void inject_network(FaultKind kind, uint64_t now_us);
@@ -176,6 +191,9 @@ class FaultInjector {
   uint64_t network_fault_end_us_ = 0;
   uint32_t active_network_faults_ = 0;
   uint32_t scripted_partitions_ = 0;  // included in `active_network_faults_`
+  uint64_t disk_stall_end_us_ = 0;
+  std::vector<uint32_t> wrong_clocks_;  // the machines of the last kWrongClock
+  bool has_wrong_clock_ = false;
   bool is_running_ = false;
   uint64_t period_ = 0;
 };

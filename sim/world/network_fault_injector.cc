@@ -1,5 +1,6 @@
 #include "sim/world/network_fault_injector.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <utility>
 
@@ -161,6 +162,15 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
     default:
       return "";
   }
+}
+
+std::string NetworkFaultInjector::cut_off(FaultKind kind, const std::vector<uint32_t>& machines) {
+  std::vector<uint32_t> others;
+  for (uint32_t machine = 0; machine < links_->machine_count(); ++machine) {
+    if (std::ranges::count(machines, machine) == 0) others.push_back(machine);
+  }
+  cut_between_groups({cause_of(kind), 0}, machines, others);
+  return "separates" + names(machines) + " from all others";
 }
 
 void NetworkFaultInjector::end(FaultKind kind) {

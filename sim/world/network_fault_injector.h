@@ -26,6 +26,8 @@ class NetworkFaultInjector {
   // Starts a fault among `machines` that lasts until end(kind). Held messages are released at
   // `until_us`. Returns a description, or an empty string if there are too few machines.
   std::string begin(FaultKind kind, std::vector<uint32_t> machines, uint64_t until_us);
+  // Separates the machines from all others until end(). Returns a description.
+  std::string cut_off(FaultKind kind, const std::vector<uint32_t>& machines);
   void end(FaultKind kind);
 
  private:

@@ -6,7 +6,6 @@
 #include "core/cluster/config/quorum.h"
 #include "core/cluster/config/ring.h"
 #include "core/cluster/consensus/paxos.h"
-#include "core/coordinator/load/admission.h"
 #include "core/env/knobs.h"
 
 namespace vordb::sim {
@@ -63,8 +62,9 @@ void PermanentFaultInjector::inject(uint32_t machine, FaultHost& host,
     host.trace_fault(kind, "permanent: " + text, duration_us);
     absl::StrAppend(&description_, "; ", text);
   };
-  // The guarantee covers one wrong clock.
-  const Fault limit = clock_tolerance_ms_ == 0 ? Fault::kNone : Fault::kWrongClock;
+  // The guarantee covers one wrong clock, which the other nodes of its site outvote.
+  const Fault limit =
+      clock_tolerance_ms_ == 0 && scenario_.workload.sites == 1 ? Fault::kNone : Fault::kWrongClock;
   node.fault = Fault(choices.below(Decision::kPermanentFault, uint64_t(limit)));
   switch (node.fault) {
     case Fault::kDead:
@@ -202,10 +202,12 @@ bool PermanentFaultInjector::must_succeed(const Call& call, const Configuration&
   const Bucket* bucket = configuration.bucket(std::string_view(plan.config.name));
   if (plan.recreate_during_run || !bucket) return false;  // it may be deleted during the request
   const BucketConfig& config = bucket->config;
+  const SiteId site = configuration.site_of(nodes_[call.node].number);
   if (call.operation == Operation::kListKeys) {
     for (uint32_t partition = 0; partition < configuration.ring_size; ++partition) {
-      if (!has_healthy_quorum(configuration.owners({config.replication_n, uint16_t(partition)}, 0),
-                              call.all_replicas ? config.read_quorum : 1, sent_at_us))
+      if (!has_healthy_quorum(
+              configuration.owners({config.replication_n, uint16_t(partition)}, site),
+              call.all_replicas ? config.read_quorum : 1, sent_at_us))
         return false;
     }
   }
@@ -214,12 +216,23 @@ bool PermanentFaultInjector::must_succeed(const Call& call, const Configuration&
   const uint64_t hash = cluster::ring_hash(bucket->id, WorkloadKeyspace::key_name(call.key));
   const PlacementId placement{config.replication_n,
                               cluster::partition_of(hash, configuration.ring_size)};
-  const std::span<const NodeNumber> owners = configuration.owners(placement, 0);
-  const NodeNumber idempotency_owner = configuration.idempotency_owner(placement, 0);
+  const std::span<const NodeNumber> owners = configuration.owners(placement, site);
+  const NodeNumber idempotency_owner = configuration.idempotency_owner(placement, site);
   if (!call.request_token.empty() && !has_healthy_quorum({&idempotency_owner, 1}, 1, sent_at_us))
     return false;
   // A context may cover a write that only a faulty replica has.
-  if (!call.context.empty()) return has_healthy_quorum(owners, owners.size(), sent_at_us);
+  if (!call.context.empty()) {
+    return !configuration.has_several_sites() &&
+           has_healthy_quorum(owners, owners.size(), sent_at_us);
+  }
+  // So may the writes that the node has shown, which these mutations must observe (D19).
+  const bool must_observe = config.type != BucketType::kLww && call.is_mutation() &&
+                            (config.ttl_seconds > 0 || call.operation == Operation::kDelete ||
+                             call.operation == Operation::kSetRemove);
+  if (must_observe &&
+      !quorums_overlap(config.write_quorum, config.read_quorum, config.replication_n) &&
+      !has_healthy_quorum(owners, owners.size(), sent_at_us))
+    return false;
   const size_t w = std::max<size_t>(call.w, config.write_quorum);
   const size_t r = std::max<size_t>(call.r, config.read_quorum);
   const bool needs_both =
@@ -244,8 +257,6 @@ void PermanentFaultInjector::check_response(FaultHost& host, const Call& call,
   if (code != ErrorCode::kUnavailable && code != ErrorCode::kNotReady &&
       code != ErrorCode::kPurging)
     return;
-  // The node may have shown a write that only a faulty replica has (D19).
-  if (reply.error.message == coordinator::kUnreachableWritesMessage) return;
   findings.record_violation(Property::kQuorumAvailable,
                             absl::StrCat(name_of(call), " failed although its quorum is healthy: ",
                                          reply.error.message, description_));

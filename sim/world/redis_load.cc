@@ -1,13 +1,15 @@
 #include "sim/world/redis_load.h"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "core/api/redis_database.h"
+#include "core/cluster/config/ring.h"
 #include "core/env/knobs.h"
+#include "core/types/redis/data/key_layout.h"
 
 namespace vordb::sim {
 
@@ -21,150 +23,53 @@ constexpr size_t kLargeSetMembers = 1100;  // more than one request can hold
 // A contended key has fewer entries. With a lower limit, its commands would take several steps.
 constexpr uint64_t kMinStepEntries = 100;
 
-// In a command, `#` stands for a random digit, `@` for the main key, `?` for a random key, and `&`
-// for a key that is only ever a set, possibly a large one. `*` stands for that many members.
-// These have the same replies at any time.
-constexpr const char* kTimelessCommands[] = {"GET @",
-                                             "SET @ #",
-                                             "SET @ v# GET",
-                                             "SET @ # NX",
-                                             "SET @ # KEEPTTL",
-                                             "APPEND @ #",
-                                             "INCRBY @ #",
-                                             "INCRBY @ -1",
-                                             "GETDEL @",
-                                             "DEL @",
-                                             "DEL @",
-                                             "TYPE @",
-                                             "EXPIREAT @ 999999999#",
-                                             "EXPIREAT @ 1",
-                                             "PERSIST @",
-                                             "EXPIRETIME @",
-                                             "SADD @ m# m# m#",
-                                             "SADD @ m# m#",
-                                             "SREM @ m# m#",
-                                             "SCARD @",
-                                             "SISMEMBER @ m#",
-                                             "SMISMEMBER @ m# m#",
-                                             "SMEMBERS @",
-                                             "HSET @ f# # f# v",
-                                             "HSET @ f# # f# # f# # f# #",
-                                             "HINCRBY @ f# #",
-                                             "HINCRBY @ f# 1",
-                                             "HDEL @ f# f#",
-                                             "HDEL @ f# f# f# f#",
-                                             "HGET @ f#",
-                                             "HMGET @ f# f#",
-                                             "HLEN @",
-                                             "HGETALL @",
-                                             "HGETALL @;DEL @",
-                                             "SMEMBERS @;DEL @;SADD @ m#",
-                                             "DEL ? ?",
-                                             "EXISTS ? ? ?",
-                                             "MGET ? ?",
-                                             "MSET ? # ? #",
-                                             "MSETNX ? # ? #",
-                                             "MSET @ #",
-                                             "ECHO #"};
-// A transaction on one key cannot contain these.
-constexpr const char* kSetCommands[] = {"SINTER ? ?", "SUNION ? ? ?", "SDIFF ? ?", "SINTER @ &"};
-// The size of a large set is approximate, so they do not ask for it.
+// Sessions are renewed rarely, so that some expire in one site while another renews them.
+constexpr size_t kOpenSessions = 8;
+// A shared key is read through any two nodes, then changed and read within the ordering site.
+constexpr uint32_t kSharedAuditReads = 2;
+constexpr uint32_t kSharedAuditSteps = 4;
+
+// `&` stands for a large set, and `*` for that many members. Its size is approximate, so the
+// commands do not ask for it.
 constexpr const char* kLargeSetCommands[] = {"SADD & *;SMEMBERS &", "SADD & *;DEL &;SMEMBERS &",
-                                             "SREM & *;SMEMBERS &", "DEL &;SADD & m#;SMEMBERS &",
-                                             "SMISMEMBER & *"};
-constexpr const char* kUncheckedCommands[] = {
-    "PEXPIRE @ 1#0",   "PEXPIRE @ 1#00",  "SET @ # PX 1#0",    "SET @ # PX 1#00",
-    "SPOP @ #",        "SRANDMEMBER @ #", "HSCAN @ 0 COUNT 2", "INCR @;PEXPIRE @ 1#00",
-    "HRANDFIELD @ -#", "SCAN 0 COUNT 2",  "RANDOMKEY",         "RENAME ? ?",
-    "RENAMENX ? ?"};
+                                             "SREM & *;SMEMBERS &", "DEL &;SADD & m1;SMEMBERS &",
+                                             "SMISMEMBER & *",      "SADD & *;SINTER & &"};
 
 BroadcastOracle::Process process_of(const SimNode& node) {
   return {node.number(), node.start_id(), node.shards()[0].node()};
 }
 
-// Returns an EVAL of one of the scripts that RedisModel knows, with placeholders.
-std::string random_script(const ChoiceStream& choices) {
-  constexpr const char* kCalls[] = {"GET",          "DEL",        "INCRBY #", "SET # NX",
-                                    "SADD m# m#",   "SREM m#",    "SMEMBERS", "HGETALL",
-                                    "HINCRBY f# 1", "HDEL f# f#", "HGET f#",  "HSET f# #"};
-  const uint64_t kind = choices.below(Decision::kOperation, std::size(kCalls) + 6);
-  if (kind < std::size(kCalls))
-    return absl::StrCat("EVAL ", RedisModel::kCallScript, " 1 @ ", kCalls[kind]);
-  return kind % 2 == 0 ? absl::StrCat("EVAL ", RedisModel::kLockScript, " 1 @ #")
-                       : absl::StrCat("EVAL ", RedisModel::kFollowScript, " 1 @ f#");
+std::vector<RedisCommand> large_set_commands(const ChoiceStream& choices, const std::string& key) {
+  const char* text =
+      kLargeSetCommands[choices.below(Decision::kOperation, std::size(kLargeSetCommands))];
+  const uint64_t first = choices.below(Decision::kElement, kLargeSetMembers);
+  std::string members;
+  for (size_t i = 0; i < kLargeSetMembers; ++i) absl::StrAppend(&members, " m", first + i);
+  return split_redis_commands(absl::StrReplaceAll(text, {{"&", key}, {"*", members}}));
 }
 
-const char* pick_command(const ChoiceStream& choices, std::span<const char* const> commands) {
-  return commands[choices.below(Decision::kOperation, commands.size())];
-}
-
-// Returns a few commands and transactions, with placeholders.
-std::string random_pipeline(const ChoiceStream& choices, bool is_checked) {
-  std::string text;
-  const auto add_commands = [&](uint64_t count) {
-    for (; count > 0; --count) {
-      const bool is_timeless = is_checked || choices.below(Decision::kOperation, 4) != 0;
-      absl::StrAppend(&text,
-                      is_timeless ? pick_command(choices, kTimelessCommands)
-                                  : pick_command(choices, kUncheckedCommands),
-                      ";");
-    }
-  };
-  for (uint64_t left = 1 + choices.below(Decision::kRedisCommandCount, 3); left > 0; --left) {
-    const uint64_t kind = choices.below(Decision::kOperation, 16);
-    if (kind < 2 && !is_checked) {
-      absl::StrAppend(&text, random_script(choices), ";");
-    } else if (kind < 10) {
-      add_commands(1);
-    } else if (kind == 10) {
-      add_commands(12);  // enough for the session to batch the writes to the main key
-    } else if (kind == 11) {
-      absl::StrAppend(&text, pick_command(choices, kSetCommands), ";");
-    } else {
-      text += "MULTI;";
-      add_commands(1 + choices.below(Decision::kRedisCommandCount, 4));
-      text += kind == 12 && left == 1 ? "DISCARD;" : "EXEC;";
+// A generated script catches all errors, so it fails only at its time limit, and without effect.
+// In a transaction on several keys, the other commands still run.
+void excuse_slow_scripts(RedisExchange& exchange) {
+  const auto is_script = [](const RedisCommand& command) { return command[0].starts_with("EVAL"); };
+  if (exchange.has_run_unobserved && std::ranges::any_of(exchange.commands, is_script))
+    exchange.has_run_unobserved = false;
+  size_t multi = 0;
+  for (size_t i = 0; i < exchange.replies.size(); ++i) {
+    RedisValue& reply = exchange.replies[i];
+    if (exchange.commands[i][0] == "MULTI") multi = i;
+    if (is_script(exchange.commands[i]) && reply.is_error("ERR")) reply.text = "NOREPLICAS";
+    for (size_t queued = multi + 1; exchange.commands[i][0] == "EXEC" && queued < i; ++queued) {
+      if (!is_script(exchange.commands[queued])) continue;
+      if (reply.is_error("EXECABORT")) reply.text = "NOREPLICAS";
+      if (!reply.items.empty() && reply.items[queued - multi - 1].is_error("ERR"))
+        reply = {'-', "UNCERTAIN"};
     }
   }
-  return text;
 }
 
-// Returns one command or transaction on the key `@`, with placeholders.
-std::string random_operation(const ChoiceStream& choices) {
-  std::string text;
-  const bool is_transaction = choices.below(Decision::kOperation, 8) == 0;
-  for (int left = is_transaction ? 2 : 1; left > 0;) {
-    const std::string command = choices.below(Decision::kOperation, 5) == 0
-                                    ? random_script(choices)
-                                    : pick_command(choices, kTimelessCommands);
-    if (command.find('@') == std::string_view::npos) continue;
-    text.append(text.empty() ? "" : ";").append(command);
-    --left;
-  }
-  return text.find(';') == std::string::npos ? text : "MULTI;" + text + ";EXEC";
-}
-
-// Replaces the placeholders. The names of the keys start with `prefix`, except for a given
-// `main_key`.
-std::vector<RedisCommand> fill_placeholders(const std::string& text, const std::string& prefix,
-                                            const ChoiceStream& choices,
-                                            std::string main_key = {}) {
-  const auto random_key = [&] { return prefix + char('a' + choices.below(Decision::kKey, 3)); };
-  if (main_key.empty()) main_key = random_key();
-  std::string filled;
-  for (const char c : text) {
-    if (c == '#') {
-      filled += char('0' + choices.below(Decision::kElement, 6));
-    } else if (c == '@' || c == '?' || c == '&') {
-      filled += c == '@' ? main_key : c == '?' ? random_key() : prefix + "large";
-    } else if (c == '*') {
-      const uint64_t first = choices.below(Decision::kElement, kLargeSetMembers);
-      for (size_t i = 0; i < kLargeSetMembers; ++i) absl::StrAppend(&filled, " m", first + i);
-    } else {
-      filled += c;
-    }
-  }
-  return split_redis_commands(filled);
+void append(std::vector<RedisCommand>& commands, const std::vector<RedisCommand>& more) {
+  commands.insert(commands.end(), more.begin(), more.end());
 }
 
 }  // namespace
@@ -173,7 +78,9 @@ RedisLoad::RedisLoad(const Scenario& scenario)
     : scenario_(scenario),
       first_connection_(scenario.workload.clients + scenario.open_loop.connections),
       clients_(scenario.redis.clients),
-      has_only_planned_changes_(has_only_planned_changes(scenario)) {}
+      has_only_planned_changes_(has_only_planned_changes(scenario)),
+      command_names_(scenario.redis.commands.empty() ? redis_data_commands()
+                                                     : scenario.redis.commands) {}
 
 // The databases are eventual, session, consistent and eventual.
 BucketConfig RedisLoad::config_of(size_t database) const {
@@ -188,6 +95,12 @@ BucketConfig RedisLoad::config_of(size_t database) const {
           std::min(level.read_quorum, limit)};
 }
 
+bool RedisLoad::tolerates_restart(size_t database) const {
+  const BucketConfig config = config_of(database);
+  return std::max(config.write_quorum, config.read_quorum) <
+         std::min<uint32_t>(config.replication_n, scenario_.nodes.min_serving);
+}
+
 std::vector<uint32_t> RedisLoad::ordering_machines(const FaultHost& host) const {
   std::vector<uint32_t> machines = host.machines_in_service();
   std::erase_if(machines, [&](uint32_t machine) { return !is_ordering(machine); });
@@ -195,14 +108,41 @@ std::vector<uint32_t> RedisLoad::ordering_machines(const FaultHost& host) const 
 }
 
 bool RedisLoad::is_idle() const {
-  return unaudited_tallies_.empty() &&
-         std::none_of(clients_.begin(), clients_.end(),
-                      [](const Client& client) { return client.connection.has_value(); });
+  return unaudited_tallies_.empty() && (!is_auditing_ || unaudited_shared_keys_.empty()) &&
+         std::ranges::none_of(clients_, [](const Client& client) {
+           return client.connection || client.audited_key;
+         });
+}
+
+std::optional<PlacementId> RedisLoad::placement_of(uint64_t key_hash) const {
+  const auto found = placements_.find(key_hash);
+  return found == placements_.end() ? std::nullopt : std::optional(found->second);
+}
+
+void RedisLoad::read_clocks(const FaultHost& host) {
+  const ClockBounds bounds = host.clock_bounds();
+  if (int64_t(bounds.low_ms) < clocks_.low) contended_keys_.record_clock(int64_t(bounds.low_ms));
+  clocks_ = {int64_t(bounds.low_ms), int64_t(bounds.high_ms)};
+  have_clocks_differed_ |= clocks_.high - clocks_.low > 1;
+  for (Client& client : clients_) {
+    if (!client.connection) continue;
+    RedisTime& time = client.connection->time;
+    time = {std::min(time.low, clocks_.low), std::max(time.high, clocks_.high)};
+  }
+}
+
+RedisCommandGenerator RedisLoad::generator_for(const ChoiceStream& choices,
+                                               const std::string& prefix) const {
+  std::vector<std::string> keys = {prefix + "a", prefix + "b", prefix + "c"};
+  std::string main_key = keys[choices.below(Decision::kKey, keys.size())];
+  return {choices, command_names_, NodeTime::true_ms(now_us_), std::move(main_key),
+          std::move(keys)};
 }
 
 void RedisLoad::step(FaultHost& host, Chooser& chooser, uint64_t now_us, bool is_loading,
                      Findings& findings) {
   now_us_ = now_us;
+  read_clocks(host);
   for (const uint32_t machine : host.machines_in_service()) {
     max_transaction_members_ =
         std::min(max_transaction_members_, host.machine(machine).knobs().max_step_entries);
@@ -219,7 +159,11 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, uint64_t now_us, bool is
       end_connection(client, true, findings);
     }
     const ChoiceStream choices = chooser.stream(StreamKind::kRedis, index);
-    if (unaudited_tallies_.empty() && !drain &&
+    if (is_auditing_ && !client.audited_key && !unaudited_shared_keys_.empty()) {
+      client.audited_key = unaudited_shared_keys_.extract(unaudited_shared_keys_.begin()).value();
+      client.audit_steps = 0;
+    }
+    if (unaudited_tallies_.empty() && !client.audited_key && !drain &&
         !(is_loading &&
           choices.chance(Decision::kSendRedisRequest, scenario_.redis.activity_per_million)))
       continue;
@@ -239,16 +183,20 @@ void RedisLoad::begin_connection(FaultHost& host, const ChoiceStream& choices, u
                                ? contended_keys_.begin_snapshot(host, ordering_machines(host))
                                : std::nullopt) {
     connection = {Action::kSnapshot, contended_keys_.database(resumed->key), 0,
-                  split_redis_commands(contended_keys_.history(resumed->key).snapshot()),
-                  resumed->key};
+                  RedisModel::snapshot(contended_keys_.history(resumed->key).key()), resumed->key};
     return connect(host.machine(resumed->machine), client, choices);
   }
-  const std::vector<uint32_t> machines = host.machines_in_service();
+  const bool is_auditing = clients_[client].audited_key.has_value();
+  const std::vector<uint32_t> machines =
+      is_auditing && clients_[client].audit_steps >= kSharedAuditReads ? ordering_machines(host)
+                                                                       : host.machines_in_service();
   SimNode& node =
       host.machine(drain ? drain->node : machines[choices.below(Decision::kNode, machines.size())]);
   if (!node.is_up() || !host.accepts_clients(node.number())) return;
   const auto configuration = node.configuration_for(first_connection_ + client);
-  if (!unaudited_tallies_.empty()) {
+  if (is_auditing) {
+    connection = plan_shared_audit(choices, clients_[client]);
+  } else if (!unaudited_tallies_.empty()) {
     const size_t tally = unaudited_tallies_.back();
     unaudited_tallies_.pop_back();
     connection = {Action::kAudit, tallies_[tally].database, tally,
@@ -281,53 +229,76 @@ void RedisLoad::continue_contention(FaultHost& host, Chooser& chooser, uint32_t 
 
 RedisLoad::Connection RedisLoad::plan_contention(const ChoiceStream& choices,
                                                  ContendedKeys::KeyId key) {
-  Connection connection{
-      Action::kContended, contended_keys_.database(key), 0,
-      fill_placeholders(random_operation(choices), "", choices, contended_keys_.history(key).key()),
-      key};
-  connection.operation = contended_keys_.begin(key, connection.commands);
+  const RedisCommandGenerator generator(choices, command_names_, NodeTime::true_ms(now_us_),
+                                        contended_keys_.history(key).key());
+  Connection connection{Action::kContended, contended_keys_.database(key), 0,
+                        generator.atomic_commands(), key};
+  if (connection.commands.size() > 1) connection.commands = as_transaction(connection.commands);
+  connection.operation = contended_keys_.begin(key, connection.commands, clocks_.low);
   return connection;
 }
 
 RedisLoad::Connection RedisLoad::plan_connection(const ChoiceStream& choices, uint32_t client,
                                                  const Configuration& configuration,
                                                  bool is_ordering) {
+  is_ordering &= !is_order_excused_;
   const size_t database = choices.below(Decision::kBucket, kCheckedDatabases + 1);
   const bool is_checked = database < kCheckedDatabases;
   if (is_checked && !is_created_[database])
     return {is_ordering ? Action::kCreate : Action::kPublish, database};
-  if (!is_checked && choices.below(Decision::kOperation, 2) == 0)
+  if (!is_checked && choices.below(Decision::kOperation, 3) == 0)
     return {Action::kPublish, database};
+  const uint64_t flush_every_us = scenario_.redis.flush_every_ms * 1000;
+  if (!is_checked && flush_every_us != 0 && !is_flush_uncertain_ &&
+      now_us_ > last_flush_us_ + flush_every_us / 2 &&
+      choices.chance(Decision::kFlushDatabase, 200'000))
+    return plan_flush();
   const Bucket* bucket = configuration.bucket(redis::database_name(int(database)));
   if (is_checked && is_ordering && bucket && max_transaction_members_ >= kMinStepEntries &&
-      choices.below(Decision::kKey, 4) == 0) {
+      choices.below(Decision::kKey, 3) == 0) {
     return plan_contention(
         choices, contended_keys_.pick(database, *bucket, configuration.ring_size, choices));
   }
   const uint64_t kind = choices.below(Decision::kKey, 6);
-  if (is_checked && kind >= (database == kStrictDatabase ? 4 : 2))
+  if (kind >= (database == kStrictDatabase ? 4 : 2))
     return plan_tally(choices, database, is_ordering);
   const BucketConfig config = config_of(database);
   const bool is_sequential = config.write_quorum + config.read_quorum > config.replication_n ||
                              scenario_.nodes.count + scenario_.nodes.spare_count == 1;
   const bool is_private = database == kStrictDatabase && is_sequential && is_ordering && kind > 0;
-  std::string text = random_pipeline(choices, is_private);
-  if (is_private && choices.chance(Decision::kUseLargeKey, scenario_.redis.large_key_per_million))
-    text += pick_command(choices, kLargeSetCommands);
-  if (!is_checked && choices.chance(Decision::kFlushDatabase, 10'000)) text += "FLUSHDB";
-  const std::string prefix =
-      is_private ? absl::StrCat("private", client, ".", clients_[client].generation) : "shared";
-  return {is_private ? Action::kPrivate : Action::kShared, database, 0,
-          fill_placeholders(text, prefix, choices)};
+  if (is_private) {
+    const std::string prefix = absl::StrCat("private", client, ".", clients_[client].generation);
+    std::vector<RedisCommand> commands = generator_for(choices, prefix).pipeline();
+    if (choices.chance(Decision::kUseLargeKey, scenario_.redis.large_key_per_million))
+      append(commands, large_set_commands(choices, prefix + "large"));
+    return {Action::kPrivate, database, 0, std::move(commands)};
+  }
+  const RedisCommandGenerator generator = generator_for(choices, "shared");
+  unaudited_shared_keys_.emplace(database, generator.main_key());
+  std::vector<RedisCommand> commands = generator.pipeline();
+  // It comes last, because it may select another database.
+  if (choices.below(Decision::kOperation, 8) == 0) commands.push_back(generator.keyless_command());
+  return {Action::kShared, database, 0, std::move(commands)};
 }
 
 RedisLoad::Connection RedisLoad::plan_tally(const ChoiceStream& choices, size_t database,
                                             bool is_ordering) {
-  const size_t kind = choices.below(Decision::kOperation, RedisTally::kKinds);
+  const bool is_flushed = database == kCheckedDatabases;
+  const size_t kind = choices.below(
+      Decision::kOperation, is_flushed ? size_t(RedisTally::Kind::kDrained) : RedisTally::kKinds);
   std::optional<size_t>& open = open_tallies_[database * RedisTally::kKinds + kind];
-  if (!open || tallies_[*open].oracle.update_count() >= kTallyUpdates) {
+  const bool is_session = RedisTally::Kind(kind) == RedisTally::Kind::kRenewed;
+  if (is_session) {
+    const size_t age = choices.below(Decision::kKey, kOpenSessions * 3 / 2);
+    open.reset();
+    if (age < std::min(kOpenSessions, renewed_tallies_.size()))
+      open = renewed_tallies_[renewed_tallies_.size() - 1 - age];
+  }
+  if (!open || tallies_[*open].oracle.update_count() >= kTallyUpdates ||
+      !tallies_[*open].oracle.accepts_update(clocks_)) {
     open = tallies_.size();
     tallies_.push_back({database, {absl::StrCat("tally", *open), RedisTally::Kind(kind)}});
+    if (is_session) renewed_tallies_.push_back(*open);
   }
   const RedisTally& tally = tallies_[*open].oracle;
   if (tally.kind() == RedisTally::Kind::kDrained && is_ordering &&
@@ -337,13 +308,74 @@ RedisLoad::Connection RedisLoad::plan_tally(const ChoiceStream& choices, size_t 
 }
 
 RedisLoad::Connection RedisLoad::plan_updates(const ChoiceStream& choices, size_t tally) {
+  RedisTally& oracle = tallies_[tally].oracle;
+  const uint64_t most = oracle.kind() == RedisTally::Kind::kRenewed ? 1 : 3;
   std::string text;
-  for (uint64_t left = 1 + choices.below(Decision::kRedisCommandCount, 3); left > 0; --left)
-    text += tallies_[tally].oracle.next_update(int64_t(choices.below(Decision::kAmount, 9)) - 3);
-  return {Action::kTally, tallies_[tally].database, tally, split_redis_commands(text)};
+  for (uint64_t left = 1 + choices.below(Decision::kRedisCommandCount, most); left > 0; --left)
+    text += oracle.next_update(int64_t(choices.below(Decision::kAmount, 9)) - 3);
+  Connection connection{Action::kTally, tallies_[tally].database, tally,
+                        split_redis_commands(text)};
+  connection.may_be_lost = connection.database == kCheckedDatabases && is_flush_uncertain_;
+  return connection;
 }
 
-void RedisLoad::begin_audit(FaultHost& host, Findings& findings) {
+// A flush may delete the writes that overlap it, but not later ones (C41).
+RedisLoad::Connection RedisLoad::plan_flush() {
+  last_flush_us_ = now_us_;
+  is_flush_uncertain_ = true;
+  for (Tally& tally : tallies_) {
+    if (tally.database == kCheckedDatabases) tally.oracle.begin_flush();
+  }
+  for (Client& client : clients_) {
+    if (client.connection && client.connection->database == kCheckedDatabases)
+      client.connection->may_be_lost = true;
+  }
+  return {Action::kFlush, kCheckedDatabases, 0, {{"FLUSHDB"}}};
+}
+
+void RedisLoad::end_flush(const std::optional<RedisValue>& reply) {
+  const bool is_done = reply && reply->type == '+';
+  is_flush_uncertain_ = !is_done && !(reply && is_redis_rejection(*reply));
+  for (Tally& tally : tallies_) {
+    tally.oracle.end_flush(is_done && has_only_planned_changes_ && scenario_.workload.sites == 1);
+  }
+}
+
+RedisLoad::Connection RedisLoad::plan_shared_audit(const ChoiceStream& choices,
+                                                   const Client& client) const {
+  const auto& [database, key] = *client.audited_key;
+  std::vector<RedisCommand> commands;
+  const RedisCommandGenerator generator(choices, command_names_, NodeTime::true_ms(now_us_), key);
+  for (int i = 0; i < 3 && client.audit_steps == kSharedAuditReads; ++i)
+    append(commands, generator.atomic_commands());
+  if (client.audit_steps != 0) append(commands, {{"SCARD", key}, {"HLEN", key}});
+  append(commands, RedisModel::snapshot(key));
+  return {Action::kSharedAudit, database, 0, std::move(commands)};
+}
+
+void RedisLoad::end_shared_audit(Client& client, const RedisExchange& exchange,
+                                 Findings& findings) {
+  bool is_known = !client.connection->may_be_lost;
+  if (is_known && client.audit_steps == 0) {
+    const std::optional<RedisModel> state = state_of(exchange);
+    is_known = state.has_value();
+    client.model = state.value_or(RedisModel());
+  } else if (is_known) {
+    is_known = check_private_keys(exchange, max_transaction_members_, client.model, findings);
+  }
+  if (!is_known || ++client.audit_steps == kSharedAuditSteps) client.audited_key.reset();
+}
+
+// If clocks differ, a key that one node reports as absent may have yet to expire on another.
+std::optional<RedisModel> RedisLoad::state_of(const RedisExchange& snapshot) const {
+  if (snapshot.replies.empty()) return std::nullopt;
+  const RedisValue& reply = snapshot.replies.back();
+  if (have_clocks_differed_ && !reply.items.empty() && reply.items[0].text == "none")
+    return std::nullopt;
+  return RedisModel::from_snapshot(snapshot.commands[1][1], reply);
+}
+
+void RedisLoad::begin_audit(FaultHost& host, bool is_corrupt, Findings& findings) {
   broadcasts_.check_at_end(
       [&](const BroadcastOracle::Process& process) {
         const SimNode& node = host.machine(process.machine);
@@ -351,13 +383,27 @@ void RedisLoad::begin_audit(FaultHost& host, Findings& findings) {
       },
       findings);
   contended_keys_.retire_all(findings);
-  for (size_t tally = 0; tally < tallies_.size(); ++tally) unaudited_tallies_.push_back(tally);
+  is_auditing_ = true;
+  std::erase_if(unaudited_shared_keys_, [&](const SharedKey& key) {
+    return is_corrupt || is_order_excused_ || damaged_shared_keys_.contains(key);
+  });
+  for (size_t index = 0; index < tallies_.size(); ++index) {
+    const Tally& tally = tallies_[index];
+    if (is_corrupt || tally.is_damaged ||
+        (is_configuration_lost_ && tally.database == kCheckedDatabases) ||
+        (is_order_excused_ && tally.oracle.kind() == RedisTally::Kind::kDrained)) {
+      findings.record_excuse(Property::kRedisNoLostWrites);
+    } else {
+      unaudited_tallies_.push_back(index);
+    }
+  }
 }
 
 void RedisLoad::connect(SimNode& node, uint32_t client, const ChoiceStream& choices) {
   Connection& connection = *clients_[client].connection;
   connection.node = node.number();
   connection.start_id = node.start_id();
+  connection.time = clocks_;
   if (connection.action == Action::kCreate || connection.action == Action::kPublish) {
     ClientRequest request;
     if (connection.action == Action::kCreate) {
@@ -395,7 +441,13 @@ void RedisLoad::run_session(SimNode& node, uint32_t client, SimRedisSession::Eve
   Connection& connection = *clients_[client].connection;
   event.configuration = node.configuration_for(first_connection_ + client);
   event.is_disconnected = connection.replies_until_disconnect == 0;
+  const std::shared_ptr<const Configuration> configuration = event.configuration;
   for (auto& [tag, request] : connection.session->handle(std::move(event))) {
+    const Bucket* bucket = configuration->bucket(request.bucket);
+    if (bucket && request.key.size() > redis::stored_key("").size()) {
+      placements_[cluster::ring_hash(bucket->id, request.key)] = {
+          bucket->config.replication_n, redis::partition_of(request.key, configuration->ring_size)};
+    }
     ++connection.requests_in_flight;
     node.submit_redis_request(first_connection_ + client, tag, std::move(request));
   }
@@ -403,6 +455,7 @@ void RedisLoad::run_session(SimNode& node, uint32_t client, SimRedisSession::Eve
 
 void RedisLoad::record_reply(FaultHost& host, Chooser& chooser, uint32_t connection_number,
                              uint32_t tag, const ClientReply& reply, Findings& findings) {
+  read_clocks(host);
   const uint32_t client = connection_number - first_connection_;
   Connection& connection = *clients_[client].connection;
   const bool has_failed = reply.kind == ClientReply::Kind::kError;
@@ -411,7 +464,7 @@ void RedisLoad::record_reply(FaultHost& host, Chooser& chooser, uint32_t connect
   // A flush fails the commands that overlap it, and a node that has left serves nothing.
   const Shard& shard = host.machine(connection.node).shards()[0];
   if (has_only_planned_changes_ && connection.database < kCheckedDatabases &&
-      shard.configuration()->is_member(shard.node())) {
+      tolerates_restart(connection.database) && shard.configuration()->is_member(shard.node())) {
     findings.record_check(Property::kRedisNoDisruption, true);
     if (has_failed && reply.error.code == ErrorCode::kUnavailable) {
       findings.record_violation(
@@ -461,16 +514,19 @@ void RedisLoad::record_broadcast(FaultHost& host, uint32_t machine, const Broadc
 
 void RedisLoad::record_fallback(FaultHost& host, uint32_t machine, uint64_t key_hash,
                                 uint64_t now_us, Findings& findings) {
-  if (has_only_planned_changes_) {
+  if (has_only_planned_changes_ && tolerates_restart(0)) {
     findings.record_violation(Property::kRedisNoDisruption,
                               absl::StrCat("n", machine, " executed a command as a fallback"));
   }
   contended_keys_.record_fallback(key_hash, host, now_us, findings);
+  for (Client& client : clients_) {
+    if (client.audited_key && client.connection) client.connection->may_be_lost = true;
+  }
 }
 
 void RedisLoad::end_connection(Client& client, bool has_crashed, Findings& findings) {
   Connection& connection = *client.connection;
-  RedisExchange exchange{std::move(connection.commands), {}, false};
+  RedisExchange exchange{std::move(connection.commands), {}, false, connection.time};
   if (connection.replies_until_disconnect) {
     exchange.has_run_unobserved = !has_crashed && !connection.has_failed_request;
   } else if (!has_crashed && connection.session) {
@@ -485,19 +541,25 @@ void RedisLoad::end_connection(Client& client, bool has_crashed, Findings& findi
                                              " got the reply \"", absl::CEscape(encoded), "\""));
     }
   }
+  if (scenario_.cost.script_step_us != 0) excuse_slow_scripts(exchange);
   const std::optional<RedisValue> last_reply =
       exchange.replies.empty() ? std::nullopt : std::optional(exchange.replies.back());
   if (connection.action == Action::kContended) {
-    contended_keys_.end(connection.contended_key, connection.operation, last_reply, findings);
+    contended_keys_.end(connection.contended_key, connection.operation, last_reply, connection.time,
+                        findings);
   } else if (connection.action == Action::kSnapshot) {
-    contended_keys_.end_snapshot(connection.contended_key, last_reply);
+    contended_keys_.end_snapshot(connection.contended_key, state_of(exchange));
+  } else if (connection.action == Action::kFlush) {
+    end_flush(last_reply);
+  } else if (connection.action == Action::kSharedAudit) {
+    end_shared_audit(client, exchange, findings);
   } else if (connection.action == Action::kTally || connection.action == Action::kDrain) {
     tallies_[connection.tally].oracle.record(exchange, connection.may_be_lost);
   } else if (connection.action == Action::kAudit) {
     if (!tallies_[connection.tally].oracle.check(exchange, findings))
       unaudited_tallies_.push_back(connection.tally);
   } else if (connection.action == Action::kPrivate &&
-             (connection.may_be_lost ||
+             (connection.may_be_lost || is_order_excused_ ||
               !check_private_keys(exchange, max_transaction_members_, client.model, findings))) {
     ++client.generation;
     client.model = {};
@@ -505,19 +567,46 @@ void RedisLoad::end_connection(Client& client, bool has_crashed, Findings& findi
   client.connection.reset();
 }
 
-void RedisLoad::record_site_loss() {
-  for (Tally& tally : tallies_) tally.oracle.record_disk_loss();
+void RedisLoad::record_key_loss(const StoredKey& key, KeyLoss loss, Findings& findings) {
+  const auto is_affected = [&](size_t database, const std::string& name) {
+    return key.bucket == redis::database_name(int(database)) && key.key == redis::stored_key(name);
+  };
+  contended_keys_.retire_if(is_affected, findings);
+  for (size_t database = 0; database <= kCheckedDatabases && loss == KeyLoss::kUnknown;
+       ++database) {
+    for (const char* name : {"shareda", "sharedb", "sharedc"}) {
+      if (is_affected(database, name)) damaged_shared_keys_.emplace(database, name);
+    }
+  }
+  for (size_t index = 0; index < tallies_.size(); ++index) {
+    Tally& tally = tallies_[index];
+    if (loss == KeyLoss::kInSite && tally.oracle.kind() != RedisTally::Kind::kDrained) continue;
+    if (!is_affected(tally.database, tally.oracle.key())) continue;
+    tally.oracle.record_disk_loss();
+    tally.is_damaged |= loss == KeyLoss::kUnknown;
+    for (Client& client : clients_) {
+      if (client.connection && client.connection->action != Action::kPrivate &&
+          client.connection->tally == index)
+        client.connection->may_be_lost = true;
+    }
+  }
+  for (size_t index = 0; index < clients_.size(); ++index) {
+    Client& client = clients_[index];
+    if (key.key.find(absl::StrCat("private", index, ".", client.generation)) == std::string::npos)
+      continue;
+    findings.record_excuse(Property::kRedisSequential);
+    if (client.connection && client.connection->action == Action::kPrivate) {
+      client.connection->may_be_lost = true;
+    } else {
+      ++client.generation;
+      client.model = {};
+    }
+  }
 }
 
-void RedisLoad::record_disk_loss(Findings& findings) {
+void RedisLoad::excuse_order(Findings& findings) {
+  is_order_excused_ = true;
   contended_keys_.retire_all(findings);
-  for (Tally& tally : tallies_) {
-    if (config_of(tally.database).write_quorum == 1) tally.oracle.record_disk_loss();
-  }
-  for (Client& client : clients_) {
-    if (client.connection && config_of(client.connection->database).write_quorum == 1)
-      client.connection->may_be_lost = true;
-  }
 }
 
 }  // namespace vordb::sim

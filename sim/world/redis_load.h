@@ -3,24 +3,30 @@
 // the execution. There is one database per consistency level, with four kinds of keys:
 // - *Contended* keys, whose commands must be linearizable (contended_keys.h).
 // - *Private* and *tally* keys, whose replies are checked (sim/checkers/redis_oracle.h).
-// - *Shared* keys, which receive commands of all types from all clients, with short TTLs. Their
-//   replies must only be well-formed; the conflicts exercise the convergence and storage checks.
-// An additional database has only shared keys. Its first write creates it, and it is occasionally
-// flushed.
+// - *Shared* keys, which receive commands of all types from all clients in all sites. Once the
+//   conflicts are merged, such a key must be the same through all nodes, and follow the model.
+// An additional database has shared and tally keys. Its first write creates it, and it is
+// occasionally flushed.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sim/checkers/broadcast_oracle.h"
 #include "sim/checkers/findings.h"
+#include "sim/checkers/oracle.h"
 #include "sim/checkers/redis_oracle.h"
 #include "sim/machine/redis_session.h"
 #include "sim/scenario/scenario.h"
+#include "sim/workload/redis_commands.h"
 #include "sim/world/contended_keys.h"
+#include "sim/world/fault_budget.h"
 #include "sim/world/fault_injector.h"
 
 namespace vordb::sim {
@@ -44,18 +50,25 @@ class RedisLoad {
                        Findings& findings);
   void record_broadcast(FaultHost& host, uint32_t machine, const Broadcast& message,
                         uint64_t now_us, Findings& findings);
-  // Records that a disk was lost, so that writes acknowledged with W = 1 may be lost too.
-  void record_disk_loss(Findings& findings);
-  // Records that a site was lost, after its machines have crashed.
-  void record_site_loss();
-  // Starts to read the tally keys. Called once the cluster has converged.
-  void begin_audit(FaultHost& host, Findings& findings);
+  void record_key_loss(const StoredKey& key, KeyLoss loss, Findings& findings);
+  // Ends the checks that rely on intersecting quorums.
+  void excuse_order(Findings& findings);
+  // A restart overlaps a move, or precedes the first database. A new home then cannot know that the
+  // stopped node has no writes.
+  void excuse_disruption() { has_only_planned_changes_ = false; }
+  // Ends the checks that rely on the flushes that the configuration has recorded.
+  void excuse_flushes() { is_configuration_lost_ = true; }
+  // Starts to read the tally and shared keys. Called once the cluster has converged.
+  // `is_corrupt`: a single node has corrupt data, which it cannot replace.
+  void begin_audit(FaultHost& host, bool is_corrupt, Findings& findings);
   bool is_idle() const;
+  // The placement of a key that a client has used; nullopt for other hashes.
+  std::optional<PlacementId> placement_of(uint64_t key_hash) const;
 
  private:
   // A connection creates a database, uses one of the four kinds of keys, reads a whole contended
-  // key, reads and deletes a tally key in a transaction, makes the final read of a tally key, or
-  // publishes a message.
+  // key, reads and deletes a tally key in a transaction, makes the final read of a tally key,
+  // publishes a message, flushes a database, or makes a step in the final check of a shared key.
   enum class Action : uint8_t {
     kCreate,
     kShared,
@@ -65,13 +78,18 @@ class RedisLoad {
     kSnapshot,
     kDrain,
     kAudit,
-    kPublish
+    kPublish,
+    kFlush,
+    kSharedAudit
   };
   static constexpr size_t kCheckedDatabases = 3;
+
+  using SharedKey = std::pair<size_t, std::string>;  // its database and name
 
   struct Tally {
     size_t database = 0;
     RedisTally oracle;
+    bool is_damaged = false;
   };
   struct Connection {
     Action action = Action::kCreate;
@@ -87,15 +105,20 @@ class RedisLoad {
     // The client disconnects once the session has received this many more replies.
     std::optional<uint64_t> replies_until_disconnect = {};
     bool has_failed_request = false;
-    bool may_be_lost = false;  // a disk was lost while this connection was writing with W = 1
+    bool may_be_lost = false;  // a write of its key was lost while it was open
+    RedisTime time = {};       // bounds the clocks since it was opened
   };
   struct Client {
     std::optional<Connection> connection;
     uint64_t generation = 0;  // names the private keys; changes once their state is unknown
-    RedisModel model;         // the expected state of the private keys
+    RedisModel model;         // the expected state of the private keys, or of `audited_key`
+    std::optional<SharedKey> audited_key;
+    uint32_t audit_steps = 0;
   };
 
   BucketConfig config_of(size_t database) const;
+  // Whether the quorums of the database can be reached while one node restarts.
+  bool tolerates_restart(size_t database) const;
   // Whether the machine is in RedisPlan::site. Commands are ordered only within a site (S2).
   bool is_ordering(uint32_t machine) const {
     return machine % scenario_.workload.sites == scenario_.redis.site;
@@ -109,11 +132,19 @@ class RedisLoad {
                              const Configuration& configuration, bool is_ordering);
   Connection plan_contention(const ChoiceStream& choices, ContendedKeys::KeyId key);
   Connection plan_tally(const ChoiceStream& choices, size_t database, bool is_ordering);
+  Connection plan_flush();
+  Connection plan_shared_audit(const ChoiceStream& choices, const Client& client) const;
   Connection plan_updates(const ChoiceStream& choices, size_t tally);
   void connect(SimNode& node, uint32_t client, const ChoiceStream& choices);
   void expect_publication(FaultHost& host, const Connection& connection);
   void run_session(SimNode& node, uint32_t client, SimRedisSession::Event event);
   void end_connection(Client& client, bool has_crashed, Findings& findings);
+  void end_flush(const std::optional<RedisValue>& reply);
+  void end_shared_audit(Client& client, const RedisExchange& exchange, Findings& findings);
+  std::optional<RedisModel> state_of(const RedisExchange& snapshot) const;
+  void read_clocks(const FaultHost& host);
+  // The keys are named `prefix` and a letter. One of them is the main key.
+  RedisCommandGenerator generator_for(const ChoiceStream& choices, const std::string& prefix) const;
 
   const Scenario& scenario_;
   uint32_t first_connection_;  // Redis clients are numbered after all other clients
@@ -121,12 +152,24 @@ class RedisLoad {
   std::array<bool, kCheckedDatabases> is_created_{};  // by database
   uint64_t max_transaction_members_ = UINT64_MAX;     // the lowest limit of any node so far
   bool has_only_planned_changes_;
+  bool is_order_excused_ = false;
+  uint64_t last_flush_us_ = 0;
+  bool is_flush_uncertain_ = false;  // a flush is running, or may still take effect
+  bool is_configuration_lost_ = false;
+  std::map<uint64_t, PlacementId> placements_;  // by key hash
+  RedisTime clocks_;
+  bool have_clocks_differed_ = false;
+  std::set<SharedKey> unaudited_shared_keys_;
+  std::set<SharedKey> damaged_shared_keys_;
+  bool is_auditing_ = false;
+  std::vector<std::string> command_names_;
   ContendedKeys contended_keys_;
   BroadcastOracle broadcasts_;
   uint64_t now_us_ = 0;  // at the last step()
   std::vector<Tally> tallies_;
   // The tally that currently receives updates, by database and kind.
-  std::array<std::optional<size_t>, kCheckedDatabases * RedisTally::kKinds> open_tallies_;
+  std::array<std::optional<size_t>, (kCheckedDatabases + 1) * RedisTally::kKinds> open_tallies_;
+  std::vector<size_t> renewed_tallies_;
   std::vector<size_t> unaudited_tallies_;
 };
 

@@ -88,6 +88,7 @@ void evaluate_outcome(const Scenario& scenario, RunResult& result) {
           " has stopped: the next one is overdue by " + std::to_string(overdue_us) + " us");
   }
   if (scenario.permanent_faults_ms > 0 && !result.is_node_lost &&
+      scenario.minimum.acknowledged_mutations != 0 &&
       result.findings.count(Property::kQuorumAvailable).relevant_checks == 0)
     result.coverage_gaps.emplace_back(
         "no request was checked under permanent faults: raise permanent_faults_ms");

@@ -1,10 +1,12 @@
 // The result of one simulation run: its outcome, and statistics that show how much was tested.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include "core/env/marks.h"
 #include "sim/checkers/findings.h"
 #include "sim/machine/message_coverage.h"
 #include "sim/machine/trace.h"
@@ -42,6 +44,7 @@ struct RunResult {
   OperatorStats operators;
   DiskFaultCounts disk;
   MessageCoverage messages;
+  std::array<uint64_t, kMarkCount> marks{};  // how often each was reached
   Findings findings;
   std::vector<std::string> scripted_step_results;  // one line per finished step
   std::vector<std::string> coverage_gaps;          // the coverage thresholds that were missed

@@ -5,15 +5,19 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "core/api/messages.h"
+#include "core/cluster/config/acceptors.h"
 #include "core/cluster/config/configuration.h"
+#include "core/cluster/consensus/config_operations.h"
 
 namespace vordb::sim {
 
 namespace {
 
 constexpr uint64_t kOperatorRetryUs = 700'000;
-constexpr size_t kMaxJobs = 2;
+constexpr size_t kMaxJobs = 3;
+constexpr uint32_t kMaxReplaceAttempts = 5;
 constexpr uint32_t kMaxCorruptionPolls = 15;
 constexpr uint32_t kPollsPerFullSync = 5;  // repeated, because a restart aborts the comparison
 
@@ -26,6 +30,16 @@ bool has_detected_corruption(const SimNode& node) {
 bool is_healthy(const SimNode& node) {
   return node.is_up() && !node.disk().has_corrupt_record() && !has_detected_corruption(node) &&
          node.shards()[0].service() == ServiceLevel::kNormal;
+}
+
+bool has_machine(const std::vector<uint32_t>& machines, uint32_t machine) {
+  return std::ranges::count(machines, machine) != 0;
+}
+
+bool has_member_named(const Configuration& configuration, const std::string& name) {
+  return std::ranges::any_of(configuration.members, [&](const Member& member) {
+    return member.node_id == name && member.status != MemberStatus::kRemoved;
+  });
 }
 
 }  // namespace
@@ -85,10 +99,38 @@ bool SimOperator::accepts_clients(uint32_t machine) const {
   });
 }
 
+bool SimOperator::has_doomed_disk(uint32_t machine) const {
+  return machines_[machine].is_restored || std::ranges::any_of(jobs_, [&](const Job& job) {
+           return job.kind == FaultKind::kBitRot && job.target_machine == machine;
+         });
+}
+
+const Configuration* SimOperator::latest_configuration() const {
+  const Configuration* latest = nullptr;
+  for (const uint32_t machine : machines_in_service()) {
+    const Configuration* own = configuration_of(machine);
+    if (own && !machines_[machine].is_restored && (!latest || own->epoch > latest->epoch))
+      latest = own;
+  }
+  return latest;
+}
+
 std::vector<uint32_t> SimOperator::members() const {
-  std::vector<uint32_t> found = with_role(MachineRole::kServing);
-  std::erase_if(found, [&](uint32_t machine) { return !accepts_clients(machine); });
+  const Configuration* latest = latest_configuration();
+  std::vector<uint32_t> found = machines_in_service();
+  std::erase_if(found, [&](uint32_t machine) {
+    const Machine& one = machines_[machine];
+    return !one.configuration || one.is_restored || !latest->is_member(one.number);
+  });
   return found;
+}
+
+bool SimOperator::can_lose(const std::vector<uint32_t>& machines) const {
+  return std::ranges::any_of(members(), [&](uint32_t other) {
+    return role(other) == MachineRole::kServing && !has_machine(machines, other) &&
+           !has_doomed_disk(other) &&
+           configuration_of(other)->member(machines_[other].number)->status == MemberStatus::kUp;
+  });
 }
 
 std::vector<std::string> SimOperator::addresses_except(uint32_t machine) const {
@@ -104,13 +146,19 @@ std::string SimOperator::describe_pending_changes() const {
   for (const Job& job : jobs_)
     text += std::string(text.empty() ? "" : ", ") + to_string(job.kind) + " of " +
             machine_name(job.target_machine) + " (step " + std::to_string(job.step) + ")";
+  for (const uint32_t machine : machines_in_service()) {
+    if (machines_[machine].is_restored)
+      absl::StrAppend(&text, text.empty() ? "" : ", ", "restore of ", machine_name(machine));
+  }
+  if (needs_forced_recovery()) text += text.empty() ? "forced recovery" : ", forced recovery";
   return text;
 }
 
 // ---- Starting changes
 
 bool SimOperator::begin(FaultKind kind) {
-  if (jobs_.size() >= kMaxJobs || (!jobs_.empty() && removes_site(jobs_[0].kind))) return false;
+  if (jobs_.size() >= kMaxJobs) return false;
+  for (const uint32_t machine : machines_in_service()) observe(machine);
   switch (kind) {
     case FaultKind::kJoin:
       return begin_join();
@@ -120,8 +168,9 @@ bool SimOperator::begin(FaultKind kind) {
     case FaultKind::kReplace:
       return begin_removal(kind);
     case FaultKind::kWipe:
+      return begin_wipe();
     case FaultKind::kRestore:
-      return begin_disk_loss(kind);
+      return begin_restore();
     case FaultKind::kBitRot:
       return begin_corruption();
     case FaultKind::kAddressChange:
@@ -137,10 +186,61 @@ bool SimOperator::begin(FaultKind kind) {
   }
 }
 
+std::vector<uint32_t> SimOperator::pick_victims(FaultKind kind, const std::vector<uint32_t>& from) {
+  return draw_victims(choice_stream(kind), from, scenario_.workload.sites);
+}
+
 void SimOperator::start_with_seeds(uint32_t machine, uint64_t delay_us) {
   host_->machine(machine).set_seeds(addresses_except(machine));
   host_->schedule_boot(machine, delay_us);
   machines_[machine].role = MachineRole::kServing;
+}
+
+void SimOperator::add_job(FaultKind kind, uint32_t machine) {
+  jobs_.push_back({kind, machine});
+  jobs_.back().target_number = machines_[machine].number;
+  jobs_.back().not_before_us =
+      host_->now_us() + choice_stream(kind).below(Decision::kAdminReactionTime, 1'000'000);
+}
+
+void SimOperator::cancel_jobs(uint32_t machine) {
+  std::erase_if(jobs_, [&](const Job& job) {
+    if (job.target_machine == machine && job.request_id != 0)
+      cancelled_jobs_.emplace(job.request_id, job);
+    return job.target_machine == machine;
+  });
+}
+
+void SimOperator::erase_disk(uint32_t machine) {
+  host_->change_disk(machine, nullptr);
+  machines_[machine] = {.role = role(machine)};
+}
+
+void SimOperator::destroy(const std::vector<uint32_t>& machines, const char* reason) {
+  for (const uint32_t machine : machines)
+    host_->crash(machine, SimDiskImage::CrashKind::kKill, reason);
+  has_lost_disk_ = true;
+  host_->record_disk_loss(machines);
+  for (const uint32_t machine : machines) erase_disk(machine);
+  // The lost machine may have been the only seed of members whose addresses have changed.
+  const std::vector<uint32_t> survivors = members();
+  for (const uint32_t machine : survivors) {
+    if (std::ranges::all_of(survivors, [&](uint32_t other) {
+          const Member* known = configuration_of(machine)->member(machines_[other].number);
+          return !known || known->address == host_->machine(other).options().address;
+        }))
+      continue;
+    host_->crash(machine, SimDiskImage::CrashKind::kKill, "restart with new seeds");
+    host_->machine(machine).set_seeds(addresses_except(machine));
+  }
+}
+
+void SimOperator::wipe(const std::vector<uint32_t>& machines) {
+  destroy(machines, "disk replacement");
+  for (const uint32_t machine : machines) {
+    host_->trace_operator(machine_name(machine) + " restarts with an empty disk");
+    host_->machine(machine).set_seeds(addresses_except(machine));
+  }
 }
 
 bool SimOperator::begin_join() {
@@ -148,6 +248,9 @@ bool SimOperator::begin_join() {
   if (spares.empty()) return false;
   const uint32_t machine = pick(FaultKind::kJoin, spares);
   if (in_site(machine, MachineRole::kServing).empty()) {
+    if (!in_site(machine, MachineRole::kDead).empty() ||
+        !in_site(machine, MachineRole::kLeaving).empty())
+      return false;
     host_->trace_operator("site " + host_->machine(machine).options().site + " is added");
     for (const uint32_t one : in_site(machine, MachineRole::kSpare))
       start_with_seeds(
@@ -171,7 +274,7 @@ bool SimOperator::begin_leave() {
   const std::vector<uint32_t> candidates = dispensable_machines(false);
   if (candidates.empty()) return false;
   const uint32_t machine = pick(FaultKind::kLeave, candidates);
-  if (!host_->machine(machine).is_up()) return false;
+  if (!host_->machine(machine).is_up() || !can_lose({machine})) return false;
   machines_[machine].role = MachineRole::kLeaving;
   host_->trace_operator(machine_name(machine) + " is given a leave command");
   jobs_.push_back({FaultKind::kLeave, machine});
@@ -181,17 +284,14 @@ bool SimOperator::begin_leave() {
 bool SimOperator::begin_removal(FaultKind kind) {
   const bool replaced = kind == FaultKind::kReplace;
   const std::vector<uint32_t> candidates = dispensable_machines(replaced);
-  if (with_role(MachineRole::kServing).size() < 2 || candidates.empty() || !jobs_.empty() ||
-      !host_->is_settled())
-    return false;
+  if (candidates.empty()) return false;
   const uint32_t machine = pick(kind, candidates);
+  if (!can_lose({machine})) return false;
   machines_[machine].role = MachineRole::kDead;
   host_->trace_operator(machine_name(machine) + " fails permanently");
-  host_->crash(machine, SimDiskImage::CrashKind::kKill, "permanent failure");
-  host_->change_disk(machine, nullptr, true);
-  jobs_.push_back({kind, machine});
-  jobs_.back().not_before_us =
-      host_->now_us() + choice_stream(kind).below(Decision::kAdminReactionTime, 1'000'000);
+  destroy({machine}, "permanent failure");
+  cancel_jobs(machine);
+  add_job(kind, machine);
   if (!replaced) return true;
   const uint32_t spare = pick(kind, in_site(machine, MachineRole::kSpare));
   start_with_seeds(spare, 1 + choice_stream(kind).below(Decision::kNewMachineBootDelay, 500'000));
@@ -199,54 +299,68 @@ bool SimOperator::begin_removal(FaultKind kind) {
   return true;
 }
 
+// A site may also be lost while it is leaving.
 bool SimOperator::begin_site_removal(FaultKind kind) {
-  std::vector<uint32_t> candidates = with_role(MachineRole::kServing);
-  const size_t serving = candidates.size();
-  std::erase_if(candidates, [&](uint32_t machine) {
-    return is_site_required(scenario_, machine % scenario_.workload.sites) ||
-           in_site(machine, MachineRole::kServing).size() == serving;
-  });
-  if (candidates.empty() || !jobs_.empty() || !host_->is_settled()) return false;
-  const uint32_t target = pick(kind, candidates);
   const bool is_lost = kind == FaultKind::kLoseSite;
+  const uint32_t sites = scenario_.workload.sites;
+  std::vector<uint32_t> victims = machines_in_service();
+  std::vector<uint32_t> candidates = is_lost ? victims : with_role(MachineRole::kServing);
+  std::erase_if(candidates,
+                [&](uint32_t machine) { return is_site_required(scenario_, machine % sites); });
+  if (candidates.empty()) return false;
+  const uint32_t target = pick(kind, candidates);
+  std::erase_if(victims, [&](uint32_t machine) { return machine % sites != target % sites; });
+  if (!can_lose(victims)) return false;
   host_->trace_operator("site " + host_->machine(target).options().site +
                         (is_lost ? " is destroyed" : " is given a leave command"));
-  for (const uint32_t machine : in_site(target, MachineRole::kServing)) {
+  for (const uint32_t machine : victims)
     machines_[machine].role = is_lost ? MachineRole::kDead : MachineRole::kLeaving;
-    if (!is_lost) continue;
-    host_->crash(machine, SimDiskImage::CrashKind::kKill, "loss of the site");
-    host_->change_disk(machine, nullptr, false);
+  if (is_lost) {
+    destroy(victims, "loss of the site");
+    for (const uint32_t machine : victims) cancel_jobs(machine);
   }
-  if (is_lost) host_->record_site_loss();
-  jobs_.push_back({kind, target});
-  jobs_.back().not_before_us =
-      host_->now_us() + choice_stream(kind).below(Decision::kAdminReactionTime, 1'000'000);
+  add_job(kind, target);
   return true;
 }
 
-bool SimOperator::begin_disk_loss(FaultKind kind) {
-  const std::vector<uint32_t> serving = with_role(MachineRole::kServing);
-  if (serving.size() < 2 || !jobs_.empty() || !host_->is_settled()) return false;
-  const uint32_t machine = pick(kind, serving);
-  std::optional<SimRecordStore>& backup = machines_[machine].backup;
-  if (kind == FaultKind::kRestore &&
-      (!backup.has_value() || choice_stream(kind).chance(Decision::kTakeBackup, 300'000))) {
-    backup = host_->machine(machine).disk().copy();
+bool SimOperator::begin_wipe() {
+  std::vector<uint32_t> serving = with_role(MachineRole::kServing);
+  std::erase_if(serving, [&](uint32_t machine) { return !accepts_clients(machine); });
+  const std::vector<uint32_t> victims = pick_victims(FaultKind::kWipe, serving);
+  if (!can_lose(victims)) return false;
+  wipe(victims);
+  return true;
+}
+
+// The first attempt backs up all disks. The restored machines may start before their links are up.
+bool SimOperator::begin_restore() {
+  constexpr FaultKind kind = FaultKind::kRestore;
+  const ChoiceStream choices = choice_stream(kind);
+  std::vector<uint32_t> candidates = members();
+  std::erase_if(candidates, [&](uint32_t machine) {
+    const std::optional<Backup>& backup = machines_[machine].backup;
+    if (backup) return role(machine) != MachineRole::kServing || backup->witnesses.empty();
+    if (has_doomed_disk(machine)) return true;
+    machines_[machine].backup = {host_->machine(machine).disk().copy(),
+                                 machines_[machine].configuration};
     host_->trace_operator("the disk of " + machine_name(machine) + " is backed up");
-    return false;
-  }
-  host_->crash(machine, SimDiskImage::CrashKind::kKill, "disk replacement");
-  if (kind == FaultKind::kWipe) {
-    host_->trace_operator(machine_name(machine) + " restarts with an empty disk");
-    host_->machine(machine).set_seeds(addresses_except(machine));
-    host_->change_disk(machine, nullptr, true);
-  } else {
+    return true;
+  });
+  if (candidates.empty()) return false;
+  const std::vector<uint32_t> victims = pick_victims(kind, candidates);
+  if (!can_lose(victims)) return false;
+  for (const uint32_t machine : victims)
+    host_->crash(machine, SimDiskImage::CrashKind::kKill, "disk replacement");
+  has_lost_disk_ = true;
+  host_->record_disk_loss(victims);
+  for (const uint32_t machine : victims) {
     host_->trace_operator(machine_name(machine) + " restarts from an older backup");
-    host_->change_disk(machine, &*backup, true);
-    machines_[machine].is_restored = true;
+    Machine& restored = machines_[machine];
+    host_->change_disk(machine, &restored.backup->records);
+    restored.configuration = restored.backup->configuration;
+    restored.is_restored = true;
   }
-  // The machine may rejoin as a new member, and a backup of the removed member would be useless.
-  backup.reset();
+  if (choices.chance(Decision::kCutOffVictims, 500'000)) host_->cut_off(kind, victims);
   return true;
 }
 
@@ -254,25 +368,29 @@ bool SimOperator::begin_disk_loss(FaultKind kind) {
 // to a lost disk.
 bool SimOperator::begin_corruption() {
   constexpr FaultKind kind = FaultKind::kBitRot;
-  const std::vector<uint32_t> serving = with_role(MachineRole::kServing);
-  if (serving.size() < 2 || !jobs_.empty() || !host_->is_settled()) return false;
-  const uint32_t machine = pick(kind, serving);
+  const std::vector<uint32_t> candidates = members();
+  if (candidates.empty()) return false;
+  const uint32_t machine = pick(kind, candidates);
+  if (has_doomed_disk(machine) || !can_lose({machine})) return false;
   const bool detected = choice_stream(kind).chance(Decision::kIsCorruptionDetectable, 800'000);
   if (!host_->machine(machine).disk().inject_corruption(detected, kMetaFamily + 1)) return false;
+  has_lost_disk_ = true;
   host_->set_disk_corrupt(machine, true);
+  host_->record_disk_loss({machine});
   host_->trace_operator("data of " + machine_name(machine) + " is corrupted" +
                         (detected ? "" : " silently"));
-  jobs_.push_back({kind, machine});
-  jobs_.back().not_before_us =
-      host_->now_us() + choice_stream(kind).below(Decision::kAdminReactionTime, 1'000'000);
+  add_job(kind, machine);
   return true;
 }
 
 // When one or two machines move, they find the others at the addresses in the configuration. When
-// all move, each gets two seeds: the new address of one machine, and an unused address.
+// all move, each gets two seeds: the new address of one machine, and an unused address. While the
+// membership changes, each gets the addresses of all members.
 bool SimOperator::begin_address_change(FaultKind kind) {
   std::vector<uint32_t> moving = with_role(MachineRole::kServing);
-  if (moving.size() < 2 || !jobs_.empty() || !host_->is_settled()) return false;
+  std::erase_if(moving, [&](uint32_t machine) { return !accepts_clients(machine); });
+  if (moving.size() < 2) return false;
+  const bool is_settled = host_->is_settled();
   const ChoiceStream choices = choice_stream(kind);
   if (kind == FaultKind::kAddressChange) {
     const size_t most =
@@ -298,148 +416,275 @@ bool SimOperator::begin_address_change(FaultKind kind) {
     all += " " + machine_name(machine) + " to " + address;
   }
   host_->trace_operator("address changes:" + all);
-  if (kind == FaultKind::kAddressChange) return true;
+  if (!is_settled) {
+    for (const uint32_t machine : moving)
+      host_->machine(machine).set_seeds(addresses_except(machine));
+  }
+  if (kind == FaultKind::kAddressChange || !is_settled) return true;
   const std::string known = host_->machine(pick(kind, moving)).options().address;
   for (const uint32_t machine : moving) host_->machine(machine).set_seeds({draw(), known});
   return true;
 }
 
-// ---- Changes in progress
+// ---- Recovery from losses
 
-bool SimOperator::is_member(const SimNode& observer, const SimNode& subject) const {
-  const auto configuration = observer.shards()[0].configuration();
-  return std::any_of(configuration->members.begin(), configuration->members.end(),
-                     [&](const Member& member) {
-                       return member.node_id == subject.options().node_id &&
-                              member.status != MemberStatus::kRemoved;
-                     });
+void SimOperator::observe(uint32_t machine) {
+  const SimNode& node = host_->machine(machine);
+  if (!node.is_up() || !accepts_clients(machine) || role(machine) == MachineRole::kClone ||
+      role(machine) == MachineRole::kSpare)
+    return;
+  Machine& known = machines_[machine];
+  const Shard& shard = node.shards()[0];
+  if (shard.configuration()->epoch == 0 || shard.node() != known.number) {
+    // The machine has discarded its data. It may have joined members that are stale.
+    known = {.role = known.role, .excluded_us = known.excluded_us};
+    if (shard.configuration()->epoch == 0) return;
+    known.is_restored =
+        host_->fault_history().has_stale_member &&
+        std::ranges::any_of(machines_, [](const Machine& other) { return other.is_restored; });
+  }
+  known.configuration = shard.configuration();
+  known.number = shard.node();
+  if (shard.service() == ServiceLevel::kClone && !known.is_restored)
+    findings_->record_violation(Property::kCloneRejected,
+                                machine_name(machine) + " wrongly detected its disk as a clone");
 }
 
-// An interrupted forced recovery must be repeated until all survivors have the same result.
-bool SimOperator::is_site_removed(const Job& job) const {
-  std::set<std::string> clusters;
+// Members store a peer's progress only approximately, so only a process that has seen it is certain
+// to detect a stale disk.
+void SimOperator::observe_backups(uint64_t quiet_us) {
+  for (const uint32_t machine : machines_in_service()) {
+    std::optional<Backup>& backup = machines_[machine].backup;
+    if (!backup) continue;
+    std::erase_if(backup->witnesses, [&](const auto& witness) {
+      return host_->machine(witness.first).start_id() != witness.second ||
+             !has_machine(members(), witness.first);
+    });
+    if (machines_[machine].is_restored) continue;
+    const SimNode& node = host_->machine(machine);
+    const bool is_seen = quiet_us != 0 && node.shards()[0].is_ready() &&
+                         node.disk().synced_groups() > backup->records.group_count();
+    backup->superseded_us = is_seen ? backup->superseded_us + quiet_us : 0;
+    if (backup->superseded_us <
+        500'000 + 3 * scenario_.node.heartbeat_us() + round_trip_us(scenario_))
+      continue;
+    for (const uint32_t other : members()) {
+      if (other != machine && backup->configuration->is_member(machines_[other].number))
+        backup->witnesses[other] = host_->machine(other).start_id();
+    }
+  }
+}
+
+// A stale disk must stop serving once it reaches a witness. A machine that cannot rejoin by itself
+// gets an empty disk, and one that cannot be admitted gets new seeds and the new version.
+void SimOperator::recover_excluded_machines(uint64_t quiet_us) {
+  const uint64_t patience_us = recovery_time_us(scenario_) + 20 * scenario_.node.heartbeat_us();
+  const std::vector<uint32_t> included = members();
+  for (const uint32_t machine : machines_in_service()) {
+    Machine& known = machines_[machine];
+    SimNode& node = host_->machine(machine);
+    const bool is_excluded = !has_machine(included, machine) && accepts_clients(machine);
+    known.excluded_us = is_excluded && quiet_us != 0 ? known.excluded_us + quiet_us : 0;
+    if (known.excluded_us < patience_us) continue;
+    known.excluded_us = 0;
+    const bool has_witness = known.is_restored && known.backup && !known.backup->witnesses.empty();
+    findings_->record_check(Property::kCloneRejected, has_witness);
+    if (has_witness && node.shards()[0].is_ready()) {
+      findings_->record_violation(
+          Property::kCloneRejected,
+          machine_name(machine) + " keeps serving from a backup, although it reaches a witness");
+    } else if (known.is_restored || host_->fault_history().has_forced_recovery ||
+               host_->fault_history().has_stale_member) {
+      wipe({machine});
+    } else if (const bool upgrades = scenario_.faults.every_ms[size_t(FaultKind::kUpgrade)] != 0 &&
+                                     !node.is_upgraded();
+               upgrades || node.options().seed_nodes != addresses_except(machine)) {
+      host_->crash(machine, SimDiskImage::CrashKind::kKill, "restart with new seeds");
+      if (upgrades) node.upgrade();
+      node.set_seeds(addresses_except(machine));
+    }
+  }
+}
+
+// A join request can be admitted after its machine has been shut down.
+void SimOperator::remove_absent_members() {
+  const Configuration* latest = latest_configuration();
+  for (const uint32_t machine : with_role(MachineRole::kSpare)) {
+    if (!latest || !has_member_named(*latest, machine_name(machine))) continue;
+    machines_[machine].role = MachineRole::kDead;
+    add_job(FaultKind::kRemove, machine);
+  }
+}
+
+// An interrupted forced recovery must be repeated until all survivors have the same result. The
+// operator cannot tell a restored machine from the original until it stops serving.
+bool SimOperator::needs_forced_recovery() const {
+  const Configuration* latest = latest_configuration();
+  if (!has_lost_disk_ || !latest) return false;
+  std::vector<NodeNumber> running;
   for (const uint32_t machine : members()) {
-    if (!host_->machine(machine).is_up()) return false;
-    const auto configuration = host_->machine(machine).shards()[0].configuration();
-    const SiteId site =
-        configuration->site_named(host_->machine(job.target_machine).options().site);
-    if (configuration->epoch == 0 || !configuration->site_members(site).empty()) return false;
-    clusters.insert(configuration->cluster_id);
+    if (configuration_of(machine)->cluster_id != latest->cluster_id) return true;
+    running.push_back(machines_[machine].number);
   }
-  return clusters.size() == 1;
+  for (const uint32_t machine : machines_in_service()) {
+    const SimNode& node = host_->machine(machine);
+    if (machines_[machine].is_restored &&
+        !(node.is_up() && node.shards()[0].service() == ServiceLevel::kClone))
+      running.push_back(machines_[machine].number);
+  }
+  std::ranges::sort(running);
+  return !cluster::has_acceptor_majority(*latest, running);
 }
 
-// After a loss, the operator alternates between `force`, which is rejected if the survivors have a
-// majority, and `remove`, which fails if they have none.
-ClusterChange SimOperator::site_removal_request(const Job& job) {
-  ClusterChange change;
-  change.accept_loss = job.kind == FaultKind::kLoseSite;
-  if (job.kind == FaultKind::kLoseSite && job.step == 0) {
-    change.kind = ClusterChange::Kind::kForce;
-    for (const uint32_t machine : members()) change.survivors.push_back(machine_name(machine));
-    has_forced_ = true;
-  } else {
-    change.kind = change.accept_loss ? ClusterChange::Kind::kRemove : ClusterChange::Kind::kLeave;
-    change.site = host_->machine(job.target_machine).options().site;
-  }
-  return change;
+void SimOperator::force_recovery() {
+  const std::vector<uint32_t> survivors = members();
+  if (survivors.empty()) return;
+  ClusterChange change{.kind = ClusterChange::Kind::kForce, .accept_loss = true};
+  for (const uint32_t machine : survivors) change.survivors.push_back(machine_name(machine));
+  host_->fault_history().has_forced_recovery = true;
+  force_.contact_machine = pick(force_.kind, survivors);
+  send(force_, std::move(change));
 }
+
+// ---- Changes in progress
 
 // Evaluated from the state that the nodes themselves report.
 bool SimOperator::is_done(const Job& job) const {
-  if (removes_site(job.kind)) return is_site_removed(job);
-  SimNode& subject = host_->machine(job.target_machine);
+  const SimNode& subject = host_->machine(job.target_machine);
   if (job.kind == FaultKind::kBitRot) return is_healthy(subject);
-  if (job.kind == FaultKind::kJoin) {
-    if (!subject.is_up()) return false;
-    const auto configuration = subject.shards()[0].configuration();
-    return configuration->members.size() > 1 && is_member(subject, subject);
-  }
-  if (job.kind == FaultKind::kLeave)
-    return subject.is_up() && subject.shards()[0].configuration()->epoch != 0 &&
-           !is_member(subject, subject);
-  std::vector<uint32_t> observers = members();
-  // The node that executed the change may have started to leave since.
-  if (job.step != 0) observers.push_back(job.contact_machine);
-  return std::any_of(observers.begin(), observers.end(), [&](uint32_t machine) {
-    const SimNode& node = host_->machine(machine);
-    return node.is_up() && node.shards()[0].configuration()->epoch != 0 && is_member(node, node) &&
-           !is_member(node, subject);
+  if (job.kind == FaultKind::kJoin)
+    return subject.is_up() && subject.shards()[0].configuration()->members.size() > 1;
+  const Configuration* latest = latest_configuration();
+  if (!latest) return false;
+  if (removes_site(job.kind))
+    return latest->site_members(latest->site_named(subject.options().site)).empty();
+  if (has_member_named(*latest, subject.options().node_id)) return false;
+  // A leaving machine may have yet to join.
+  const Configuration* own = configuration_of(job.target_machine);
+  return job.kind != FaultKind::kLeave ||
+         (own && (!own->is_member(machines_[job.target_machine].number) ||
+                  own->cluster_id != latest->cluster_id));
+}
+
+// A machine that leaves must keep running until the remaining members have stored its removal (C9).
+bool SimOperator::is_still_needed(const Job& job) const {
+  if (job.kind != FaultKind::kLeave && job.kind != FaultKind::kLeaveSite) return false;
+  const std::vector<uint32_t> leaving = with_role(MachineRole::kLeaving);
+  const Configuration& latest = *latest_configuration();
+  return std::ranges::any_of(members(), [&](uint32_t machine) {
+    return std::ranges::any_of(leaving, [&](uint32_t leaver) {
+      const NodeNumber number = machines_[leaver].number;
+      return configuration_of(machine)->is_member(number) && !latest.is_member(number);
+    });
   });
 }
 
-// A node must repair itself once it has detected corruption. A full comparison detects all
-// corruption that clients could observe. If it detects none, the disk is replaced.
+// Whether a partition of the machine has too few intact owners for a handoff (C18).
+bool SimOperator::lacks_handoff_quorum(uint32_t machine) const {
+  const Configuration& latest = *latest_configuration();
+  const SiteId site = latest.site_of(machines_[machine].number);
+  if (!latest.is_member(machines_[machine].number)) return false;
+  std::vector<NodeNumber> intact;
+  for (const uint32_t other : members()) {
+    if (!has_doomed_disk(other)) intact.push_back(machines_[other].number);
+  }
+  for (uint8_t n = 1; n <= kMaxReplication; ++n) {
+    for (uint16_t p = 0; p < latest.ring_size && latest.replication_since[n - 1] != 0; ++p) {
+      const auto owners = latest.owners({n, p}, site);
+      const auto is_intact = [&](NodeNumber node) { return contains(intact, node); };
+      if (contains(owners, machines_[machine].number) &&
+          size_t(std::ranges::count_if(owners, is_intact)) <
+              cluster::uncapped_handoff_quorum(latest, {n, p}, site))
+        return true;
+    }
+  }
+  return false;
+}
+
+// A node must repair itself once it has detected corruption, unless that may lose writes, which is
+// the operator's decision. A full comparison detects all corruption that clients could observe. If
+// it detects none, the disk is replaced.
 void SimOperator::poll_corruption(Job& job) {
   job.not_before_us = host_->now_us() + kOperatorRetryUs;
   SimNode& node = host_->machine(job.target_machine);
   if (!node.is_up()) return;
   if (job.step % kPollsPerFullSync == 0) node.start_scrub();
-  if (++job.step < kMaxCorruptionPolls || has_detected_corruption(node) || !host_->is_settled())
+  if (++job.step < kMaxCorruptionPolls || !can_lose({job.target_machine})) return;
+  if (has_detected_corruption(node)
+          ? job.step < 2 * kMaxCorruptionPolls || !lacks_handoff_quorum(job.target_machine)
+          : !node.disk().has_corrupt_record())
     return;
   job.step = 0;
-  host_->crash(job.target_machine, SimDiskImage::CrashKind::kKill, "disk replacement");
-  node.set_seeds(addresses_except(job.target_machine));
-  host_->change_disk(job.target_machine, nullptr, true);
+  wipe({job.target_machine});
 }
 
 void SimOperator::send_request(Job& job) {
   if (job.kind == FaultKind::kBitRot) return poll_corruption(job);
-  ClusterChange change;
-  change.node = host_->machine(job.target_machine).options().node_id;
-  const std::vector<uint32_t> candidates = members();
-  if (candidates.empty()) return;
-  switch (job.kind) {
-    case FaultKind::kJoin: {
-      const std::vector<std::string> seeds = addresses_except(job.target_machine);
-      if (seeds.empty()) return;
-      change.kind = ClusterChange::Kind::kJoin;
-      change.node = seeds[size_t(choice_stream(job.kind).below(Decision::kMachine, seeds.size()))];
-      job.contact_machine = job.target_machine;
-      break;
-    }
-    case FaultKind::kLeave:
-      change.kind = ClusterChange::Kind::kLeave;
-      change.accept_loss = job.accept_loss;
-      job.contact_machine = job.target_machine;
-      break;
-    case FaultKind::kLoseSite:
-    case FaultKind::kLeaveSite:
-      change = site_removal_request(job);
-      job.contact_machine = pick(job.kind, candidates);
-      break;
-    default:
-      change.kind = job.step == 0                     ? ClusterChange::Kind::kDown
-                    : job.kind == FaultKind::kReplace ? ClusterChange::Kind::kReplace
-                                                      : ClusterChange::Kind::kRemove;
-      change.accept_loss = job.accept_loss;
-      job.contact_machine = pick(job.kind, candidates);
+  const NodeOptions& target = host_->machine(job.target_machine).options();
+  ClusterChange change{.node = target.node_id, .accept_loss = job.rejections > 0};
+  std::vector<uint32_t> contacts = members();
+  std::erase_if(contacts, [&](uint32_t machine) {
+    return removes_site(job.kind) ? host_->machine(machine).options().site == target.site
+                                  : machine == job.target_machine;
+  });
+  if (contacts.empty()) return;
+  job.contact_machine = pick(job.kind, contacts);
+  if (job.kind == FaultKind::kJoin) {
+    change.node = host_->machine(job.contact_machine).options().address;
+    job.contact_machine = job.target_machine;
+  } else if (job.kind == FaultKind::kLeave) {
+    if (machines_[job.target_machine].is_restored) return;
+    change.kind = ClusterChange::Kind::kLeave;
+    job.contact_machine = job.target_machine;
+  } else if (removes_site(job.kind)) {
+    const bool is_lost = job.kind == FaultKind::kLoseSite;
+    change = {.kind = is_lost ? ClusterChange::Kind::kRemove : ClusterChange::Kind::kLeave,
+              .accept_loss = is_lost || change.accept_loss,
+              .site = target.site};
+  } else if (job.step == 0) {
+    change.kind = ClusterChange::Kind::kDown;
+  } else {
+    // The replacement may have failed too.
+    const bool replaces = job.kind == FaultKind::kReplace && job.rejections < kMaxReplaceAttempts;
+    change.kind = replaces ? ClusterChange::Kind::kReplace : ClusterChange::Kind::kRemove;
   }
-  change.request = ++last_request_;
+  send(job, std::move(change));
+}
+
+void SimOperator::send(Job& job, ClusterChange change) {
   job.not_before_us = host_->now_us() + kOperatorRetryUs;
-  job.request_id = change.request;
-  if (!host_->machine(job.contact_machine).change_cluster(change)) {
-    job.request_id = 0;
-    return;
-  }
+  const SimNode& contact = host_->machine(job.contact_machine);
+  if (!contact.is_up() || contact.paused_until_us() > host_->now_us()) return;
+  job.request_id = change.request = ++last_request_;
+  host_->machine(job.contact_machine).change_cluster(change);
   ++stats_.requests;
 }
 
 void SimOperator::poll() {
-  check_clones();
-  check_false_clone_detection();
-  for (size_t i = 0; i < jobs_.size();) {
-    Job& job = jobs_[i];
-    if (job.request_id == 0 && job.not_before_us <= host_->now_us()) {
-      if (is_done(job)) {
-        const Job finished = job;
-        jobs_.erase(jobs_.begin() + ptrdiff_t(i));
-        finish(finished);
-        continue;
-      }
-      send_request(job);
-    }
-    ++i;
+  const std::vector<uint32_t> serving = machines_in_service();
+  for (const uint32_t machine : serving) observe(machine);
+  const bool is_quiet =
+      !host_->has_active_fault() &&
+      std::ranges::all_of(serving, [&](uint32_t one) { return host_->machine(one).is_up(); });
+  const uint64_t elapsed_us = host_->now_us() - std::exchange(last_poll_us_, host_->now_us());
+  check_clones(is_quiet);
+  observe_backups(is_quiet ? elapsed_us : 0);
+  recover_excluded_machines(is_quiet ? elapsed_us : 0);
+  remove_absent_members();
+  const auto is_due = [&](const Job& job) {
+    return job.request_id == 0 && job.not_before_us <= host_->now_us();
+  };
+  // A node that has been admitted is one of the survivors, even if its join has not returned.
+  const auto joined = std::ranges::find_if(jobs_, [&](const Job& job) {
+    return job.kind == FaultKind::kJoin && is_due(job) && is_done(job);
+  });
+  if (joined != jobs_.end()) return finish(Job(*joined));
+  if (needs_forced_recovery()) return is_due(force_) ? force_recovery() : void();
+  for (size_t i = 0; i < jobs_.size(); ++i) {
+    if (!is_due(jobs_[i])) continue;
+    // This may cancel other jobs, which continue at the next poll.
+    if (is_done(jobs_[i]) && !is_still_needed(jobs_[i])) return finish(Job(jobs_[i]));
+    send_request(jobs_[i]);
   }
 }
 
@@ -447,73 +692,80 @@ void SimOperator::finish(const Job& job) {
   ++stats_.completed;
   host_->trace_operator(std::string(to_string(job.kind)) + " of " +
                         machine_name(job.target_machine) + " is done");
-  if (job.kind == FaultKind::kBitRot) {
-    host_->set_disk_corrupt(job.target_machine, false);
-    // The machine has rejoined as a new member, so its backup is obsolete.
-    machines_[job.target_machine].backup.reset();
-  }
-  if (job.kind == FaultKind::kJoin || job.kind == FaultKind::kBitRot) return;
+  std::erase_if(jobs_, [&](const Job& other) {
+    return other.kind == job.kind && other.target_machine == job.target_machine;
+  });
+  if (job.kind == FaultKind::kBitRot) return host_->set_disk_corrupt(job.target_machine, false);
+  if (job.kind == FaultKind::kJoin) return;
   // A machine that left or was removed is shut down immediately and gets an empty disk.
   const std::vector<uint32_t> removed = removes_site(job.kind)
                                             ? in_site(job.target_machine, role(job.target_machine))
                                             : std::vector{job.target_machine};
   for (const uint32_t machine : removed) {
-    const bool has_disk =
-        std::exchange(machines_[machine].role, MachineRole::kSpare) == MachineRole::kLeaving;
-    machines_[machine].backup.reset();
-    // Cancel the other changes of this machine.
-    std::erase_if(jobs_, [&](const Job& other) { return other.target_machine == machine; });
+    const Configuration* own = configuration_of(machine);
+    const bool is_forced_out = own && own->cluster_id != latest_configuration()->cluster_id;
+    if (is_forced_out) host_->record_disk_loss({machine});
+    machines_[machine].role = MachineRole::kSpare;
     host_->crash(machine, SimDiskImage::CrashKind::kKill, "shutdown");
-    if (has_disk) host_->change_disk(machine, nullptr, false);
+    cancel_jobs(machine);
+    erase_disk(machine);
   }
 }
 
 void SimOperator::on_response(uint32_t machine, const ClusterChangeReply& reply) {
   findings_->record_check(Property::kAdminResponseValid, true);
-  const auto found = std::find_if(jobs_.begin(), jobs_.end(), [&](const Job& job) {
-    return job.request_id == reply.request && job.request_id != 0;
-  });
-  if (found == jobs_.end() || found->contact_machine != machine) {
-    findings_->record_violation(Property::kAdminResponseValid,
-                                "request " + std::to_string(reply.request) +
-                                    " received a response from " + machine_name(machine) +
-                                    ", where it is not pending");
+  const auto report = [&](const std::string& text) {
+    findings_->record_violation(Property::kAdminResponseValid, text);
+  };
+  const auto cancelled = cancelled_jobs_.extract(reply.request);
+  if (cancelled) {
+    const Job& job = cancelled.mapped();
+    const auto is_lost_leaver = [&](const Member& member) {
+      return member.is_lost && member.node == job.target_number;
+    };
+    if (job.kind == FaultKind::kLeaveSite && !reply.error &&
+        std::ranges::any_of(host_->machine(machine).shards()[0].configuration()->members,
+                            is_lost_leaver))
+      report("the leave of a site returned ok, but the site was lost before its handoff");
     return;
   }
-  found->request_id = 0;
+  const auto found = std::ranges::find(jobs_, reply.request, &Job::request_id);
+  Job& job = found == jobs_.end() ? force_ : *found;
+  if (job.request_id != reply.request || job.contact_machine != machine)
+    return report(absl::StrCat("request ", reply.request, " received a response from ",
+                               machine_name(machine), ", where it is not pending"));
+  job.request_id = 0;
   const std::string description =
-      std::string(to_string(found->kind)) + " of " + machine_name(found->target_machine);
+      &job == &force_ ? "forced recovery"
+                      : absl::StrCat(to_string(job.kind), " of ", machine_name(job.target_machine));
   if (reply.error.has_value()) {
     ++stats_.rejected;
-    host_->trace_operator(description + " was rejected: " + reply.error->message);
-    if (found->kind == FaultKind::kLoseSite)
-      found->step = found->step == 0 && reply.error->code == ErrorCode::kConflict ? 1 : 0;
-    // The operator has now been warned about the data loss, and accepts it in the retry.
-    if (found->step == 1 || found->kind == FaultKind::kLeave) found->accept_loss = true;
+    job.rejections += job.step == 1 || job.kind == FaultKind::kLeave || removes_site(job.kind);
+    // A member that is joining or leaving cannot be marked as down.
+    if (job.kind == FaultKind::kRemove || job.kind == FaultKind::kReplace) job.step = 1;
+    return host_->trace_operator(description + " was rejected: " + reply.error->message);
+  }
+  host_->trace_operator(description + ", step " + std::to_string(job.step) + ": ok");
+  if (removes_site(job.kind)) return;  // a machine of the site may have joined meanwhile
+  const bool two_steps = job.kind == FaultKind::kRemove || job.kind == FaultKind::kReplace;
+  if (two_steps && job.step == 0) {
+    job.step = 1;
+    job.not_before_us = host_->now_us();
     return;
   }
-  host_->trace_operator(description + ", step " + std::to_string(found->step) + ": ok");
-  if (removes_site(found->kind)) return;  // poll() waits for all other members
-  const bool two_steps = found->kind == FaultKind::kRemove || found->kind == FaultKind::kReplace;
-  if (two_steps && found->step == 0) {
-    found->step = 1;
-    found->not_before_us = host_->now_us();
-    return;
-  }
-  const Job job = *found;
-  jobs_.erase(found);
-  if (!is_done(job))
-    findings_->record_violation(Property::kAdminResponseValid,
-                                description + " returned ok but has not taken effect");
-  finish(job);
+  observe(machine);
+  if (is_done(job)) return finish(Job(job));
+  // A corrupt machine rejoins by itself.
+  if (!has_lost_disk_ || two_steps) report(description + " returned ok but has not taken effect");
 }
 
 void SimOperator::on_crash(uint32_t machine) {
-  for (Job& job : jobs_) {
-    if (job.contact_machine != machine || job.request_id == 0) continue;
-    job.request_id = 0;
-    ++stats_.unknown;
-  }
+  observe(machine);
+  const auto abandon = [&](Job& job) {
+    if (job.contact_machine == machine && std::exchange(job.request_id, 0) != 0) ++stats_.unknown;
+  };
+  std::ranges::for_each(jobs_, abandon);
+  abandon(force_);
 }
 
 // Starts a clone of a serving machine's disk on a spare machine, as when someone tries out a
@@ -538,17 +790,17 @@ bool SimOperator::begin_clone() {
   constexpr FaultKind kind = FaultKind::kClone;
   const std::vector<uint32_t> serving = with_role(MachineRole::kServing);
   const std::vector<uint32_t> candidates = dispensable_machines(true);
-  if (serving.size() < 2 || candidates.empty() || !jobs_.empty() || !host_->is_settled() ||
-      host_->has_active_fault())
+  if (serving.size() < 2 || candidates.empty() || !describe_pending_changes().empty() ||
+      !host_->is_settled() || host_->has_active_fault())
     return false;
   const uint32_t machine = pick(kind, candidates);
   const uint32_t spare = pick(kind, in_site(machine, MachineRole::kSpare));
-  std::optional<SimRecordStore>& backup = machines_[machine].backup;
+  const std::optional<Backup>& backup = machines_[machine].backup;
   const bool is_old = backup && choice_stream(kind).chance(Decision::kCloneFromBackup, 500'000);
-  const SimRecordStore copy = is_old ? *backup : host_->machine(machine).disk().copy();
+  const SimRecordStore copy = is_old ? backup->records : host_->machine(machine).disk().copy();
   host_->trace_operator((is_old ? "an older clone of the disk of " : "a clone of the disk of ") +
                         machine_name(machine) + " is started on " + machine_name(spare));
-  host_->change_disk(spare, &copy, false);
+  host_->change_disk(spare, &copy);
   host_->machine(spare).set_node_id(machine_name(machine));
   host_->machine(spare).set_seeds(addresses_except(spare));
   host_->schedule_boot(spare, 1);
@@ -559,11 +811,7 @@ bool SimOperator::begin_clone() {
   return true;
 }
 
-void SimOperator::check_clones() {
-  const std::vector<uint32_t> serving = machines_in_service();
-  const bool healthy = !host_->has_active_fault() &&
-                       std::all_of(serving.begin(), serving.end(),
-                                   [&](uint32_t one) { return host_->machine(one).is_up(); });
+void SimOperator::check_clones(bool is_quiet) {
   for (const uint32_t clone : with_role(MachineRole::kClone)) {
     const SimNode& node = host_->machine(clone);
     findings_->record_check(Property::kCloneRejected, node.is_up());
@@ -572,25 +820,12 @@ void SimOperator::check_clones() {
                                   machine_name(clone) + " is serving from a clone of the disk of " +
                                       node.options().node_id);
     const bool stable =
-        healthy && machines_[clone].boot_count_at_clone == total_member_boot_count();
+        is_quiet && machines_[clone].boot_count_at_clone == total_member_boot_count();
     if (stable && host_->now_us() < machines_[clone].clone_until_us) continue;
     machines_[clone].role = MachineRole::kSpare;
     host_->crash(clone, SimDiskImage::CrashKind::kKill, "shutdown of the clone");
-    host_->change_disk(clone, nullptr, false);
+    erase_disk(clone);
     host_->machine(clone).set_node_id(machine_name(clone));
-  }
-}
-
-// Only a machine that was restored from a backup may conclude that its disk is a clone.
-void SimOperator::check_false_clone_detection() {
-  for (const uint32_t machine : with_role(MachineRole::kServing)) {
-    const SimNode& node = host_->machine(machine);
-    if (!node.is_up()) continue;
-    const ServiceLevel service = node.shards()[0].service();
-    if (service == ServiceLevel::kNormal) machines_[machine].is_restored = false;
-    if (service == ServiceLevel::kClone && !machines_[machine].is_restored)
-      findings_->record_violation(Property::kCloneRejected,
-                                  machine_name(machine) + " wrongly detected its disk as a clone");
   }
 }
 

@@ -1,13 +1,15 @@
-// A simulated cluster administrator. It adds, removes and replaces machines and swaps disks, step
-// by step, and checks the cluster's responses to its requests.
+// A simulated cluster administrator. It adds, removes and replaces machines and swaps disks, checks
+// the cluster's responses, and follows the runbooks after a loss. A request is retried until it has
+// taken effect, regardless of crashes.
 //
-// A disk or machine is lost only while the cluster is healthy and no membership change is in
-// progress, so that two replicas are never lost at once. At least `min_serving` nodes (see
-// Scenario) keep serving in each site, unless the whole site is removed. A request is retried until
-// it has taken effect, regardless of crashes.
+// These changes overlap with each other and with all other faults (fault_budget.h). At least one
+// member keeps an intact disk, and each site keeps `min_serving` machines (see Scenario), unless
+// the whole site is removed.
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,6 +20,7 @@
 #include "sim/random/chooser.h"
 #include "sim/random/fault_kinds.h"
 #include "sim/scenario/scenario.h"
+#include "sim/world/fault_budget.h"
 
 namespace vordb {
 struct ClusterChangeReply;
@@ -46,13 +49,15 @@ class OperatorHost {
   virtual bool is_settled() const = 0;
   // True while a network fault, pause or disk stall is active.
   virtual bool has_active_fault() const = 0;
+  virtual FaultHistory& fault_history() = 0;
   virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
   virtual void crash(uint32_t machine, SimDiskImage::CrashKind kind, const char* reason) = 0;
+  // Cuts the machines off from all others for a while, as part of the fault `kind`.
+  virtual void cut_off(FaultKind kind, const std::vector<uint32_t>& machines) = 0;
+  // Reports that the contents of these disks are about to be lost.
+  virtual void record_disk_loss(const std::vector<uint32_t>& machines) = 0;
   // Replaces the disk of a stopped machine with `backup`, or with an empty one if that is null.
-  // `loses_replica` is true if the cluster relied on the contents of the old disk.
-  virtual void change_disk(uint32_t machine, const SimRecordStore* backup, bool loses_replica) = 0;
-  // Reports that all machines of a site have been destroyed.
-  virtual void record_site_loss() = 0;
+  virtual void change_disk(uint32_t machine, const SimRecordStore* backup) = 0;
   // Marks the machine's disk as corrupt, or as repaired.
   virtual void set_disk_corrupt(uint32_t machine, bool corrupt) = 0;
   virtual void trace_operator(const std::string& text) = 0;
@@ -76,12 +81,15 @@ class SimOperator {
     host_.bind(host);
   }
 
-  // Starts a change. Returns false if it is not safe now or no machine is available.
+  // Starts a change. Returns false if no machine is available for it.
   bool begin(FaultKind kind);
   // Advances the changes in progress. Called several times per second.
   void poll();
   void on_response(uint32_t machine, const ClusterChangeReply& reply);
+  // Call before the process ends.
   void on_crash(uint32_t machine);
+  // Restarts the machines with empty disks.
+  void wipe(const std::vector<uint32_t>& machines);
 
   MachineRole role(uint32_t machine) const { return machines_[machine].role; }
   // Returns false for a machine with a pending join command. Until the machine has joined, it forms
@@ -91,19 +99,33 @@ class SimOperator {
   std::vector<uint32_t> machines_in_service() const;
   // The machines with this role in the site of `machine`.
   std::vector<uint32_t> in_site(uint32_t machine, MachineRole role) const;
-  // The addresses of the other members.
-  std::vector<std::string> addresses_except(uint32_t machine) const;
+  // The configuration on the machine's disk; null if it has none.
+  const Configuration* configuration_of(uint32_t machine) const {
+    return machines_[machine].configuration.get();
+  }
+  bool is_restored(uint32_t machine) const { return machines_[machine].is_restored; }
+  // Whether the disk is restored or corrupt, so that the machine will discard its contents.
+  bool has_doomed_disk(uint32_t machine) const;
+  bool has_clone() const { return !with_role(MachineRole::kClone).empty(); }
   // Describes the changes in progress; empty if there are none.
   std::string describe_pending_changes() const;
-  // Whether a forced recovery may have taken effect.
-  bool has_forced() const { return has_forced_; }
   const OperatorStats& stats() const { return stats_; }
 
  private:
+  struct Backup {
+    SimRecordStore records;
+    std::shared_ptr<const Configuration> configuration;
+    uint64_t superseded_us = 0;  // for how long the peers have seen a later state of the disk
+    // The members that must detect a restore (C24), with the start IDs of their processes.
+    std::map<uint32_t, uint32_t> witnesses = {};
+  };
   struct Machine {
     MachineRole role = MachineRole::kSpare;
-    std::optional<SimRecordStore> backup;
-    bool is_restored = false;          // restored from `backup`, and not yet serving again
+    std::shared_ptr<const Configuration> configuration;
+    NodeNumber number = 0;  // its member number in `configuration`
+    std::optional<Backup> backup;
+    bool is_restored = false;          // it runs on a stale disk, or has joined nodes that do
+    uint64_t excluded_us = 0;          // the fault-free time for which it has not been a member
     uint64_t clone_until_us = 0;       // kClone only: when the clone is shut down
     uint64_t boot_count_at_clone = 0;  // total_member_boot_count() when the clone was made
   };
@@ -115,24 +137,42 @@ class SimOperator {
     uint32_t contact_machine = 0;  // the machine that receives the request
     uint64_t request_id = 0;       // the ID of the request in flight; 0: none
     uint64_t not_before_us = 0;
-    bool accept_loss = false;  // force a removal even if writes may be lost
+    uint32_t rejections = 0;  // the operator accepts a loss once it has been warned
+    NodeNumber target_number = 0;
   };
 
+  std::vector<uint32_t> pick_victims(FaultKind kind, const std::vector<uint32_t>& from);
   bool begin_join();
   bool begin_leave();
-  void start_with_seeds(uint32_t machine, uint64_t delay_us);
   bool begin_site_removal(FaultKind kind);
-  ClusterChange site_removal_request(const Job& job);
-  bool is_site_removed(const Job& job) const;
   bool begin_removal(FaultKind kind);
-  bool begin_disk_loss(FaultKind kind);
+  bool begin_wipe();
+  bool begin_restore();
   bool begin_corruption();
   bool begin_address_change(FaultKind kind);
-  uint64_t total_member_boot_count() const;
   bool begin_clone();
-  void check_clones();
-  void check_false_clone_detection();
+  void add_job(FaultKind kind, uint32_t machine);
+  void cancel_jobs(uint32_t machine);
+  void destroy(const std::vector<uint32_t>& machines, const char* reason);
+  void erase_disk(uint32_t machine);
+  void start_with_seeds(uint32_t machine, uint64_t delay_us);
+
+  void observe(uint32_t machine);
+  void observe_backups(uint64_t quiet_us);
+  void recover_excluded_machines(uint64_t quiet_us);
+  void remove_absent_members();
+  bool needs_forced_recovery() const;
+  void force_recovery();
+  uint64_t total_member_boot_count() const;
+  void check_clones(bool is_quiet);
+  bool is_still_needed(const Job& job) const;
+  bool lacks_handoff_quorum(uint32_t machine) const;
   void poll_corruption(Job& job);
+  void send_request(Job& job);
+  void send(Job& job, ClusterChange change);
+  bool is_done(const Job& job) const;
+  void finish(const Job& job);
+
   ChoiceStream choice_stream(FaultKind kind) {
     return chooser_->stream(StreamKind::kOperator, uint32_t(kind));
   }
@@ -142,12 +182,13 @@ class SimOperator {
   std::vector<uint32_t> with_role(MachineRole role) const;
   // The serving machines whose site has a spare if `needs_spare`, and else more than `min_serving`.
   std::vector<uint32_t> dispensable_machines(bool needs_spare) const;
-  // Serving machines, excluding those with a pending join command (see accepts_clients()).
+  // Whether a serving member with an intact disk would remain without these machines.
+  bool can_lose(const std::vector<uint32_t>& machines) const;
+  // The latest configuration on a disk that was not restored; null if there is none.
+  const Configuration* latest_configuration() const;
+  // The machines whose disks belong to members of that configuration, and were not restored.
   std::vector<uint32_t> members() const;
-  void send_request(Job& job);
-  bool is_done(const Job& job) const;
-  void finish(const Job& job);
-  bool is_member(const SimNode& observer, const SimNode& subject) const;
+  std::vector<std::string> addresses_except(uint32_t machine) const;
 
   const Scenario& scenario_;
   BoundRef<Chooser> chooser_;
@@ -155,9 +196,12 @@ class SimOperator {
   BoundRef<OperatorHost> host_;
   std::vector<Machine> machines_;
   std::vector<Job> jobs_;
+  Job force_{FaultKind::kLoseSite, 0};
+  std::map<uint64_t, Job> cancelled_jobs_;  // by the ID of their request in flight
   uint64_t last_request_ = 0;
+  uint64_t last_poll_us_ = 0;
+  bool has_lost_disk_ = false;
   OperatorStats stats_;
-  bool has_forced_ = false;
 };
 
 }  // namespace vordb::sim

@@ -1,6 +1,7 @@
 #include "sim/world/world.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -9,7 +10,6 @@
 #include "core/base/assert.h"
 #include "core/base/fingerprint.h"
 #include "core/cluster/config/configuration.h"
-#include "core/coordinator/load/admission.h"
 #include "core/env/coordinator_fault_points.h"
 #include "core/env/knobs.h"
 #include "core/env/membership_fault_points.h"
@@ -22,12 +22,7 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr uint64_t kStartingUs = 2'000'000;     // a starting node may report "not ready" this long
-constexpr uint64_t kStartingHeartbeats = 30;    // extra heartbeats in a cluster, for silent peers
-constexpr uint64_t kStallLagUs = 1'000'000;     // timeouts may be reported this long after a stall
-constexpr uint64_t kSpaceLagUs = 1'000'000;     // a node may detect freed space this late
-constexpr uint64_t kAftereffectUs = 5'000'000;  // a cluster fault may cause errors this long after
-constexpr uint64_t kHorizonEvery = 64;          // events
+constexpr uint64_t kHorizonEvery = 64;  // events
 constexpr uint32_t kCanaryPerMillion = 10'000;
 // The maximum clock offset, reached by a single node. Idempotency keys last for ten minutes of its
 // time.
@@ -115,21 +110,28 @@ World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
     machines_[machine].node =
         Box<SimNode>(SimNode(machine, options_of(scenario, machine, is_buffered_), *this));
     machines_[machine].node->set_cpu_cost(scenario.cost);
+    machines_[machine].node->disk().set_capacity(scenario.disk_capacity_bytes);
   }
   links_ = Box<LinkMatrix>(LinkMatrix(node_count(), chooser_, now_us_));
   if (!scenario.sites.names.empty())
     links_->set_sites(uint32_t(scenario.sites.names.size()), scenario.sites.links);
   sim_operator_ = Box<SimOperator>(SimOperator(scenario, chooser_, findings_, *this));
-  const FaultInjector::Limits limits{is_buffered_, scenario.duration_ms, node_count(),
-                                     clock_offset_ms(scenario, node_count())};
+  const FaultInjector::Limits limits{is_buffered_,
+                                     scenario.duration_ms,
+                                     node_count(),
+                                     clock_offset_ms(scenario, node_count()),
+                                     scenario.workload.sites,
+                                     2 * scenario.node.max_clock_drift_ms,
+                                     scenario.node.heartbeat_us()};
   faults_ = Box<FaultInjector>(FaultInjector(scenario.faults, limits, chooser_, *this));
   ClusterShape shape;
   shape.nodes = node_count();
   shape.sites = scenario.workload.sites;
   for (int kind = 0; kind < kFaultKinds; ++kind) {
-    const bool takes_disks = is_membership_fault(FaultKind(kind)) ||
-                             FaultKind(kind) == FaultKind::kReadError ||
-                             FaultKind(kind) == FaultKind::kBitRot;
+    const bool takes_disks =
+        is_membership_fault(FaultKind(kind)) || damages_record(FaultKind(kind)) ||
+        FaultKind(kind) == FaultKind::kWrongClock || FaultKind(kind) == FaultKind::kReadError ||
+        FaultKind(kind) == FaultKind::kBitRot;
     if (takes_disks && faults_->is_enabled(FaultKind(kind))) shape.is_stable = false;
   }
   for (const ScriptedStep& step : scenario.timeline)
@@ -195,6 +197,7 @@ bool World::advance() {
   const ScopedThrowOnAssert thrown;
   try {
     handle(event);
+    if (!is_client_event(event.kind)) track_doomed_disk(event.actor);
     if (trace_.event_count() % kHorizonEvery == 0) prune_oracle_history();
   } catch (const AssertionFailure& broken) {
     findings_.record_violation(Property::kAssertionsHold, broken.text);
@@ -247,8 +250,9 @@ void World::handle(const Event& event) {
     case EventKind::kFault:
       // Ignore events that were scheduled before faults were stopped.
       if ((event.payload >> 16) != faults_->period()) return;
-      return faults_->on_due(FaultKind(event.payload & 0xff), event.actor,
-                             ((event.payload >> 8) & 1) == 1, now_us_);
+      faults_->on_due(FaultKind(event.payload & 0xff), event.actor, ((event.payload >> 8) & 1) == 1,
+                      now_us_);
+      return track_wrong_clocks();
     case EventKind::kCheck:
       return run_periodic_checks();
     case EventKind::kOpenLoop:
@@ -306,11 +310,6 @@ void World::schedule_step(uint32_t step, uint64_t time_us) {
   queue_.push(event);
 }
 
-void World::replace_disk(uint32_t machine) {
-  machines_[machine].node->set_seeds(sim_operator_->addresses_except(machine));
-  change_disk(machine, nullptr, true);
-}
-
 void World::trace_step(const std::string& text) {
   trace_.note(now_us_, {EventSource::Kind::kOperator, 0, "timeline"}, text);
 }
@@ -366,6 +365,17 @@ void World::update_connection(uint32_t from, const std::string& address,
   machines_[from].node->report_link({address, start_id.has_value(), start_id.value_or(0)});
 }
 
+void World::reset_connections(uint32_t machine) {
+  links_->reset_connections(machine);
+  const ChoiceStream choices = chooser_.stream(StreamKind::kMachine, machine);
+  for (auto& [address, connection] : machines_[machine].connections) {
+    ++connection.number;
+    connection.closed_until_us =
+        now_us_ + choices.below(Decision::kRestartWait, 2 * scenario_.node.heartbeat_us());
+    update_connection(machine, address, std::nullopt);
+  }
+}
+
 std::optional<PeerBytes> World::take_peer_message(const Event& event) {
   InFlightMessage arrived = in_flight_.take(event.payload);
   NetworkStats& stats = links_->stats();
@@ -388,6 +398,11 @@ void World::on_operator_response(uint32_t node, ClusterChangeReply&& reply) {
   if (reply.request == kStopRequest) {
     trace_operator(absl::StrCat("handover of ", machine_name(node), ": ",
                                 reply.error ? reply.error->message : "ok"));
+    if (reply.error && reply.error->code != ErrorCode::kNotReady &&
+        has_only_planned_changes(scenario_)) {
+      findings_.record_violation(Property::kRedisNoDisruption,
+                                 absl::StrCat("the handover of ", machine_name(node), " failed"));
+    }
     machines_[node].drain_deadline_us = now_us_ + kMaxDrainUs;
     return schedule_exit(node);
   }
@@ -465,8 +480,8 @@ ClockBounds World::clock_bounds() const {
     lead_ms = std::max(lead_ms, time.highest_lead_ms());
   }
   bounds.high_ms = uint64_t(int64_t(NodeTime::true_ms(now_us_)) + lead_ms) + 1;
-  bounds.low_ms -= permanent_faults_.clock_tolerance_ms();
-  bounds.high_ms += permanent_faults_.clock_tolerance_ms();
+  bounds.low_ms -= permanent_faults_.clock_tolerance_ms() + owed().max_clock_lag_ms;
+  bounds.high_ms += permanent_faults_.clock_tolerance_ms() + owed().max_clock_lead_ms;
   return bounds;
 }
 
@@ -479,6 +494,12 @@ uint32_t World::clock_steps() const {
 bool World::should_fire(FaultPoint fault_point) {
   if (!faults_->is_running() || !fault_points_.should_fire(index_of(fault_point), chooser_))
     return false;
+  // A clone of a suspected member cannot be told from a disk that has moved.
+  if (fault_point == MembershipFaultPoint::kSuspectMember && sim_operator_->has_clone())
+    return false;
+  if (fault_point == CoordinatorFaultPoint::kIgnoreReadResponse ||
+      fault_point == CoordinatorFaultPoint::kIgnoreAck)
+    ignored_responses_us_ = {ignored_responses_us_[1], ignored_responses_us_[2], now_us_};
   // Requests that only one owner can serve are rejected while that owner is suspected.
   if (fault_point == MembershipFaultPoint::kSuspectMember ||
       fault_point == MembershipFaultPoint::kSkipHeartbeat)
@@ -489,46 +510,14 @@ bool World::should_fire(FaultPoint fault_point) {
   return true;
 }
 
-ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
-  const uint64_t affected_us = since_us - std::min(since_us, kAftereffectUs);
-  ErrorCauses causes;
-  const uint64_t starting_us =
-      is_single_node() ? kStartingUs
-                       : kStartingUs + kStartingHeartbeats * scenario_.node.heartbeat_us();
-  causes.node_starting = machines_[node].last_boot_us + starting_us >= since_us;
-  causes.disk_full = faults_->was_low_on_space_since(since_us - std::min(since_us, kSpaceLagUs));
-  causes.corruption = faults_->was_corrupt_since(since_us);
-  causes.clock_step = clock_steps() > 0;
-  causes.stall = faults_->had_long_stall_since(since_us - std::min(since_us, kStallLagUs));
-  causes.overload = open_loop_.was_overloaded_since(since_us);
-  if (is_single_node()) return causes;
-  // A node with a stalled disk or a wrong clock passes its requests to other replicas.
-  const bool permanent = permanent_faults_.disks_drained_us() > affected_us;
-  causes.forwarding = preferred_remote_us_ >= since_us || causes.stall || permanent;
-  causes.node_unreachable = permanent ||
-                            std::max(last_unhealthy_us_, false_suspicion_us_) >= affected_us ||
-                            faults_->had_fault_since(affected_us);
-  causes.transfer_backoff =
-      has_forced_reservation_ &&
-      faults_->had_fault_since(affected_us -
-                               std::min(affected_us, coordinator::TransferBackoff::kMaxDelayUs));
-  if (scenario_.workload.sites > 1)
-    causes.site_size = uint32_t(sim_operator_->in_site(node, MachineRole::kServing).size());
-  causes.forced_recovery = sim_operator_->has_forced();
-  causes.site_lag = site_monitor_.last_saturated_us() > affected_us;
-  causes.membership_changing = last_unsettled_us_ >= affected_us;
-  causes.non_member =
-      sim_operator_->role(node) != MachineRole::kServing || causes.membership_changing;
-  return causes;
-}
-
 uint64_t World::drained_before_us() const {
   if (is_single_node()) return machines_[0].last_crash_us;
   // A request may be delayed in the network, at a paused node, at a coordinator, and in the network
   // again.
   const uint64_t longest_us =
       (scenario_.node.write_quorum_timeout_ms + scenario_.node.read_quorum_timeout_ms) * 1000 +
-      kMaxPauseUs + 2 * (kMaxNetworkFaultUs + kMaxSlowLinkUs);
+      kMaxPauseUs + 2 * (kMaxNetworkFaultUs + kMaxSlowLinkUs) +
+      (scenario_.faults.long_fault_per_million == 0 ? 0 : 3000 * scenario_.faults.long_fault_ms);
   // It may also wait on a disk that is stalled for the whole phase of permanent faults.
   const uint64_t from_us = now_us_ < permanent_faults_.disks_drained_us() + longest_us
                                ? permanent_faults_.started_us()
@@ -544,6 +533,14 @@ void World::check_response(const Call& call, const ClientReply& reply, uint64_t 
   if (is_monitoring_sites() && row_of(call.operation).is_key_op &&
       reply.kind != ClientReply::Kind::kError)
     site_monitor_.record_response(call.node, call.bucket, call.is_mutation(), now_us_ - sent_at_us);
+  check_timestamp(call, reply);
+  // A few requests that wait for a faulty replica can exhaust limits that are lower than usual.
+  static const NodeOptions defaults;
+  if (phase_ == Phase::kPermanentFaults && reply.kind == ClientReply::Kind::kError &&
+      reply.error.outcome == Outcome::kRejected &&
+      (scenario_.node.max_bytes_in_flight < defaults.max_bytes_in_flight ||
+       scenario_.node.max_requests_in_flight < defaults.max_requests_in_flight))
+    return findings_.record_excuse(Property::kQuorumAvailable);
   if (!call.is_context_tampered)
     return permanent_faults_.check_response(*this, call, reply, sent_at_us, findings_);
   findings_.record_check(Property::kTamperedContextRejected, true);
@@ -560,7 +557,7 @@ void World::on_acknowledged(const Call& call, const ClientReply& reply) {
       !oracles_->is_certainly_present(call.bucket, call.key))
     return;
   // A disk that acknowledged the write may have been replaced since, so the count would be too low.
-  if (disk_changed_us_ != 0 && disk_changed_us_ + kAftereffectUs >= now_us_) return;
+  if (disk_changed_us_ != 0 && disk_changed_us_ + recovery_time_us(scenario_) >= now_us_) return;
   std::vector<const SimDiskImage*> disks;
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
     if (sim_operator_->role(machine) != MachineRole::kClone)
@@ -642,6 +639,7 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   if (!machine.node->is_up()) return;
   trace_.note(now_us_, {EventSource::Kind::kNode, index, kNodeStop}, reason);
   record_clock_lead(machine.node->time().highest_lead_ms());
+  sim_operator_->on_crash(index);
   machine.node->crash(kind);
   machine.is_stopping = false;
   machine.drain_deadline_us = 0;
@@ -655,7 +653,6 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   machine.last_crash_us = last_unhealthy_us_ = now_us_;
   disk_oracle_.inspect(index, machine.node->disk());
   oracles_->on_crash(index, step());
-  sim_operator_->on_crash(index);
   scripted_steps_.record_crash(*this, index);
   for (uint32_t client = 0; client < clients_.size(); ++client) {
     clients_[client].on_node_crash(index);
@@ -672,13 +669,18 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   const ChoiceStream choices = chooser_.stream(StreamKind::kMachine, index);
   const uint64_t max_wait_us =
       choices.chance(Decision::kIsRestartLate, 150'000) ? 2'500'000 : 200'000;
-  schedule_boot(index, 1'000 + choices.below(Decision::kRestartWait, max_wait_us));
+  const uint64_t usual_us = 1'000 + choices.below(Decision::kRestartWait, max_wait_us);
+  schedule_boot(index, faults_->is_running()
+                           ? draw_long_duration(choices, scenario_.faults, usual_us)
+                           : usual_us);
 }
 
 void World::restart(uint32_t machine) {
   if (!machines_[machine].node->is_up() || std::exchange(machines_[machine].is_stopping, true))
     return;
   trace_operator(machine_name(machine) + " is stopped for a restart");
+  if (!why_not_quiescent().empty() || !node(machine).shards()[0].configuration()->has_database())
+    redis_load_.excuse_disruption();
   machines_[machine].node->change_cluster({ClusterChange::Kind::kStop, kStopRequest, ""});
 }
 
@@ -699,26 +701,19 @@ void World::poll_exit(const Event& event) {
   crash(event.actor, SimDiskImage::CrashKind::kKill, "shutdown for a restart");
 }
 
-// With failures, changes may overlap in any way. Without them, a restart waits until all nodes are
-// ready, as a rolling restart does, and does not overlap with a join or a leave.
+// With failures, changes may overlap in any way. Without them, a change waits until all nodes are
+// ready, as a rolling restart does. A restart also waits for the nodes that are leaving.
 bool World::allows_planned_change(FaultKind kind) const {
   if (!has_only_planned_changes(scenario_)) return true;
-  for (const uint32_t index : sim_operator_->machines_in_service()) {
+  return std::ranges::all_of(machines_in_service(), [&](uint32_t index) {
     const Machine& machine = machines_[index];
-    if (!machine.node->is_up() || machine.is_stopping) return false;
-    for (const Shard& shard : machine.node->shards()) {
-      if (!shard.is_ready() || shard.stats(0).catching_up_vnodes != 0) return false;
-    }
-  }
-  return is_membership_fault(kind) || why_not_quiescent().empty();
+    return machine.node->is_up() && !machine.is_stopping &&
+           std::ranges::all_of(machine.node->shards(), &Shard::is_ready) &&
+           (is_membership_fault(kind) || is_serving_member(index));
+  });
 }
 
-void World::on_fallback(uint32_t node, uint64_t key_hash) {
-  trace_.comment(now_us_, EventSource::node(node), "executes a Redis command as a fallback");
-  redis_load_.record_fallback(*this, node, key_hash, now_us_, findings_);
-}
-
-void World::change_disk(uint32_t machine, const SimRecordStore* backup, bool loses_replica) {
+void World::change_disk(uint32_t machine, const SimRecordStore* backup) {
   SimNode& node = *machines_[machine].node;
   VORDB_ASSERT(!node.is_up(), "cannot replace the disk of a running machine");
   if (backup != nullptr) {
@@ -726,30 +721,12 @@ void World::change_disk(uint32_t machine, const SimRecordStore* backup, bool los
   } else {
     node.disk().wipe();
   }
-  // A machine that has left is a spare, and the cluster may come to require the new version.
-  if (!backup && !loses_replica && scenario_.faults.every_ms[size_t(FaultKind::kUpgrade)] > 0)
-    node.upgrade();
+  // The cluster may come to require the new version while the machine is not a member.
+  if (!backup && scenario_.faults.every_ms[size_t(FaultKind::kUpgrade)] > 0) node.upgrade();
+  machines_[machine].old_records.reset();
   disk_oracle_.reset_node(machine);
   faults_->set_disk_corrupt(machine, false, now_us_);
   disk_changed_us_ = now_us_;
-  if (loses_replica) record_disk_loss();
-}
-
-void World::set_disk_corrupt(uint32_t machine, bool corrupt) {
-  faults_->set_disk_corrupt(machine, corrupt, now_us_);
-  // Writes that only this disk has received since the corruption are lost with it.
-  record_disk_loss();
-}
-
-void World::record_site_loss() {
-  oracles_->on_site_lost(step());
-  redis_load_.record_site_loss();
-}
-
-void World::record_disk_loss() {
-  oracles_->on_disks_lost(step(), 1);
-  redis_load_.record_disk_loss(findings_);
-  bucket_changes_.record_disk_loss();
 }
 
 // The phases of a run, the conditions for advancing between them, and the periodic checks.
@@ -762,18 +739,15 @@ constexpr uint64_t kMaxPhaseUs = 60'000'000;  // the time limit of a phase witho
 
 // An upper bound on the time that the reads of the audit spend between sites.
 uint64_t audit_network_time_us(const Scenario& scenario) {
-  uint64_t round_trip_ms = 0;
-  for (const WanLink& link : scenario.sites.links)
-    round_trip_ms = std::max(round_trip_ms, link.round_trip_ms);
   uint64_t reads = 0;
   for (const WorkloadBucket& bucket : scenario.workload.buckets) reads += bucket.keys;
-  return reads * (scenario.nodes.count + scenario.nodes.spare_count) * round_trip_ms * 2000 /
+  return reads * (scenario.nodes.count + scenario.nodes.spare_count) * round_trip_us(scenario) * 2 /
          scenario.workload.clients;
 }
 
 const char* name_of(int phase) {
-  static constexpr const char* kNames[] = {"bootstrap", "setup",  "load",  "recover",
-                                           "permanent", "settle", "audit", "done"};
+  static constexpr const char* kNames[] = {"bootstrap", "setup", "load",  "recover", "permanent",
+                                           "settle",    "audit", "probe", "done"};
   return kNames[phase];
 }
 
@@ -800,6 +774,32 @@ std::vector<const SimNode*> World::serving_nodes() const {
   return found;
 }
 
+std::vector<SimNode*> World::serving_machines() {
+  std::vector<SimNode*> found;
+  for (const SimNode* node : serving_nodes()) found.push_back(&machine(node->number()));
+  return found;
+}
+
+// The time in which the nodes can copy all their data at the configured rate.
+uint64_t World::transfer_time_us() const {
+  const uint64_t rate = scenario_.node.handoff_bytes_per_s;
+  uint64_t bytes = 0;
+  for (const Machine& machine : machines_) bytes += machine.node->disk().records().bytes();
+  return rate == 0 ? 0 : 4'000'000 * bytes / rate;
+}
+
+// The scenario's limit assumes fast timers and transfers. Garbage collection also waits for the
+// slowest clock.
+uint64_t World::convergence_limit_us() const {
+  const NodeOptions& node = scenario_.node;
+  const ClockBounds now = clock_bounds();
+  const uint64_t limit_ms = scenario_.converge_ms + now.high_ms - now.low_ms +
+                            8 * owed().max_clock_lead_ms + 3 * node.ttl_sweep_interval_ms;
+  return limit_ms * 1000 + transfer_time_us() +
+         (fault_history_.lost_disks == 0 ? 0 : 10 * recovery_time_us(scenario_)) +
+         fault_delays_end_us_ - std::min(fault_delays_end_us_, now_us_);
+}
+
 // Distributes the calls round-robin among the clients.
 void World::assign_scripts(std::vector<Call> calls) {
   std::vector<std::vector<Call>> scripts(clients_.size());
@@ -823,6 +823,7 @@ std::string World::status_text() const {
 void World::enter_phase(Phase phase) {
   phase_ = phase;
   phase_since_us_ = now_us_;
+  if (phase == Phase::kDone) return;
   trace_.note(now_us_, {EventSource::Kind::kRun, 0, "phase"}, name_of(int(phase)));
   SimClient::Mode mode = SimClient::Mode::kIdle;
   const SimClient::Mode load_mode = workload_.has_buckets() ? SimClient::Mode::kLoad : mode;
@@ -859,16 +860,15 @@ void World::enter_phase(Phase phase) {
     faults_->stop(now_us_);
     for (uint32_t machine = 0; machine < node_count(); ++machine) {
       machines_[machine].node->set_knobs(std::make_shared<const Knobs>());
-      if (permanent_faults_.is_dead(machine)) schedule_boot(machine, 0);
+      machines_[machine].node->disk().set_capacity(0);
+      if (!machines_[machine].node->is_up()) schedule_boot(machine, 0);
     }
     permanent_faults_.stop(*this);
     scripted_steps_.stop(*this);
     if (scenario_.enable_canary) check_canary();
     fault_delays_end_us_ = std::max({links_->last_arrival_us(), faults_->stalled_until_us(),
                                      permanent_faults_.disks_drained_us()});
-    // Time-based garbage collection waits for the slowest clock.
-    const ClockBounds now = clock_bounds();
-    max_settle_us_ = (scenario_.converge_ms + now.high_ms - now.low_ms) * 1000;
+    max_settle_us_ = convergence_limit_us();
   } else if (phase == Phase::kAudit) {
     mode = SimClient::Mode::kScript;
     oracles_->on_converged(step());
@@ -876,7 +876,11 @@ void World::enter_phase(Phase phase) {
     for (const SimNode* node : serving_nodes()) nodes.push_back(node->number());
     calls = workload_.audit_calls(nodes);
     open_loop_.audit(*this, findings_);
-    redis_load_.begin_audit(*this, findings_);
+    redis_load_.begin_audit(*this, is_single_node() && faults_->was_corrupt_since(now_us_),
+                            findings_);
+    check_loss_report();
+  } else if (phase == Phase::kProbe) {
+    probe_.start(serving_machines(), recovery_time_us(scenario_));
   }
   for (SimClient& client : clients_) client.set_mode(mode);
   if (mode == SimClient::Mode::kScript) assign_scripts(std::move(calls));
@@ -914,7 +918,11 @@ std::string World::why_not_converged_now() {
   disks.reserve(nodes.size());
   for (const SimNode* node : nodes) disks.push_back(node->disk().records().digest());
   if (disks == convergence_digests_ && !divergence_reason_.empty()) return divergence_reason_;
-  divergence_reason_ = why_not_converged(nodes, *nodes[0]->shards()[0].configuration());
+  std::set<StoredKey> excused;
+  for (const auto& [key, must_outvote] : damaged_keys_) {
+    if (!must_outvote) excused.insert(key);
+  }
+  divergence_reason_ = why_not_converged(nodes, *nodes[0]->shards()[0].configuration(), excused);
   convergence_digests_ = std::move(disks);
   return divergence_reason_;
 }
@@ -994,9 +1002,17 @@ void World::advance_phase() {
       return enter_phase(Phase::kAudit);
     }
     case Phase::kAudit:
-      if (are_clients_done()) phase_ = Phase::kDone;
+      // A single node cannot recover from corruption.
+      if (are_clients_done())
+        return enter_phase(faults_->was_corrupt_since(now_us_) ? Phase::kDone : Phase::kProbe);
       limit_us += audit_network_time_us(scenario_);
       reason = "clients are waiting for responses";
+      break;
+    case Phase::kProbe:
+      if (probe_.is_done()) return enter_phase(Phase::kDone);
+      probe_.step(serving_machines(), now_us_);
+      limit_us = max_settle_us_;
+      reason = "writes of new keys are waiting for responses";
       break;
     case Phase::kDone:
       return;
@@ -1024,8 +1040,11 @@ void World::track_quiescence() {
         clock_steps() > 0 || faults_->had_fault_since(now_us_)
             ? now_us_
             : std::max({last_unhealthy_us_, last_unsettled_us_, false_suspicion_us_,
-                        faults_->last_fault_end_us()});
-    site_monitor_.poll(*this, now_us_, now_us_ - phase_since_us_, now_us_ - disturbed_us,
+                        std::min(wrong_time_until_us_, now_us_), faults_->last_fault_end_us()});
+    const uint64_t recovered_us = disturbed_us <= phase_since_us_
+                                      ? disturbed_us
+                                      : std::min(now_us_, disturbed_us + transfer_time_us());
+    site_monitor_.poll(*this, now_us_, now_us_ - phase_since_us_, now_us_ - recovered_us,
                        findings_);
   }
   const uint64_t since_us = now_us_ - std::min(now_us_, kCheckEveryUs);
@@ -1036,7 +1055,8 @@ void World::track_quiescence() {
 
 // The initial members and the nodes that joined them must all be in the same cluster.
 void World::check_single_cluster() {
-  if (scenario_.nodes.bootstrap == Scenario::Bootstrap::kJoin) return;
+  if (scenario_.nodes.bootstrap == Scenario::Bootstrap::kJoin || fault_history_.has_forced_recovery)
+    return;
   std::string cluster;
   for (const SimNode* node : serving_nodes()) {
     if (!node->is_up() || !sim_operator_->accepts_clients(node->number())) continue;
@@ -1060,10 +1080,12 @@ void World::run_periodic_checks() {
       disk_oracle_.on_configuration(index, *machine.node->shards()[0].configuration());
   }
   sim_operator_->poll();
+  track_lasting_faults();
   change_users();
   track_quiescence();
   check_single_cluster();
   check_scrubs();
+  check_expired_values();
   scripted_steps_.check_deadlines(*this);
   const uint64_t timeout_us = scenario_.workload.response_deadline_ms * 1000;
   for (uint32_t client = 0; client < clients_.size(); ++client) {
@@ -1085,6 +1107,7 @@ void World::run_periodic_checks() {
 }
 
 void World::check_scrubs() {
+  if (!owed().has_equal_replicas) return;
   for (const Machine& machine : machines_) {
     for (const Shard& shard : machine.node->shards()) {
       const vnode::ScrubStats scrubbed = shard.scrub_stats();
@@ -1130,6 +1153,7 @@ RunResult World::result() {
     result.disk.add(machine.node->disk().fault_counts());
     result.messages.add(machine.node->message_coverage());
   }
+  result.marks = marks_;
   result.findings = findings_;
   result.scripted_step_results = scripted_steps_.results();
   evaluate_outcome(scenario_, result);
@@ -1173,6 +1197,7 @@ void World::change_users() {
 void World::on_user_change_response(uint32_t node, const ClusterChangeReply& reply) {
   trace_operator(absl::StrCat("user change ", reply.request - kFirstUserRequest, ": ",
                               reply.error ? reply.error->message : "ok"));
+  if (!owed().has_unique_members) return findings_.record_excuse(Property::kUserChangesConsistent);
   uint64_t in_use = UINT64_MAX;
   for (const Shard& shard : machine(node).shards()) {
     user_oracle_.on_configuration(*shard.configuration(), findings_);

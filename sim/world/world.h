@@ -4,8 +4,9 @@
 //
 // A run has these phases: the cluster forms; buckets are created; clients apply load while faults
 // are injected; faults stop, and the cluster must settle and converge; an audit reads every key
-// through every node. With `permanent_faults_ms`, two more phases follow the load: membership
-// changes complete, and the load continues under permanent faults (permanent_fault_injector.h).
+// through every node; each partition must accept a new key. With `permanent_faults_ms`, two more
+// phases follow the load: membership changes complete, and the load continues under permanent
+// faults (permanent_fault_injector.h).
 #pragma once
 
 #include <cstdint>
@@ -128,6 +129,8 @@ class World : public ClientHost,
   void send_to_client(uint32_t node, uint32_t client, std::string bytes) override;
   void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) override;
   void on_redis_reply(uint32_t client, uint32_t tag, const ClientReply& reply) override {
+    if (client >= AvailabilityProbe::kFirstClient)
+      return probe_.record_reply(tag, reply, now_us_, findings_);
     if (client >= BucketChangeLoad::kFirstClient)
       return bucket_changes_.record_reply(client, tag, reply, findings_);
     redis_load_.record_reply(*this, chooser_, client, tag, reply, findings_);
@@ -142,13 +145,16 @@ class World : public ClientHost,
   }
   void on_configuration_change(uint32_t node, uint64_t previous_epoch,
                                const Configuration& configuration) override {
-    configuration_oracle_.on_configuration(node, previous_epoch, configuration);
     disk_oracle_.on_configuration(node, configuration);
-    user_oracle_.on_configuration(configuration, findings_);
     users_.on_configuration(configuration);
+    if (!owed().has_unique_members)
+      return findings_.record_excuse(Property::kConfigurationAgreement);
+    configuration_oracle_.on_configuration(node, previous_epoch, configuration);
+    user_oracle_.on_configuration(configuration, findings_);
   }
   std::shared_ptr<const Knobs> knobs_at_start(uint32_t index) override;
   bool should_fire(FaultPoint fault_point) override;
+  void record_mark(Mark mark) override { ++marks_[size_t(mark)]; }
   void on_process_exit(uint32_t index) override;
 
   // ---- FaultHost, OperatorHost
@@ -162,17 +168,24 @@ class World : public ClientHost,
   LinkMatrix& links() override { return *links_; }
   void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool is_end) override;
   void crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reason) override;
+  void reset_connections(uint32_t machine) override;
   void restart(uint32_t machine) override;
   bool allows_planned_change(FaultKind kind) const override;
-  bool change_membership(FaultKind kind) override { return sim_operator_->begin(kind); }
+  bool change_membership(FaultKind kind) override;
   void trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us) override;
   bool is_settled() const override { return why_membership_unsettled().empty(); }
   bool has_active_fault() const override { return faults_->had_fault_since(now_us_); }
   void schedule_boot(uint32_t machine, uint64_t delay_us) override;
-  void change_disk(uint32_t machine, const SimRecordStore* backup, bool loses_replica) override;
-  void set_disk_corrupt(uint32_t machine, bool corrupt) override;
+  FaultHistory& fault_history() override { return fault_history_; }
+  void cut_off(FaultKind kind, const std::vector<uint32_t>& machines) override {
+    if (faults_->is_running()) faults_->cut_off(kind, machines);
+  }
+  void record_disk_loss(const std::vector<uint32_t>& machines) override;
+  void change_disk(uint32_t machine, const SimRecordStore* backup) override;
+  void set_disk_corrupt(uint32_t machine, bool corrupt) override {
+    faults_->set_disk_corrupt(machine, corrupt, now_us_);
+  }
   void trace_operator(const std::string& text) override;
-  void record_site_loss() override;
 
   // ---- ScriptedStepHost
   FaultInjector& faults() override { return *faults_; }
@@ -181,7 +194,7 @@ class World : public ClientHost,
            sim_operator_->accepts_clients(machine);
   }
   void schedule_step(uint32_t step, uint64_t time_us) override;
-  void replace_disk(uint32_t machine) override;
+  void replace_disk(uint32_t machine) override { sim_operator_->wipe({machine}); }
   void trace_step(const std::string& text) override;
 
   void attach();
@@ -196,7 +209,6 @@ class World : public ClientHost,
   void record_clock_lead(int64_t lead_ms);
   void run_periodic_checks();
   void schedule_load(EventKind kind, uint64_t delay_us);
-  void record_disk_loss();
   bool is_monitoring_sites() const {
     return phase_ == Phase::kLoad && !scenario_.sites.names.empty();
   }
@@ -221,6 +233,31 @@ class World : public ClientHost,
   std::vector<const SimNode*> serving_nodes() const;
   void check_scrubs();
   void check_canary();
+  std::vector<SimNode*> serving_machines();
+  uint64_t transfer_time_us() const;
+  uint64_t convergence_limit_us() const;
+
+  // ---- The effects of faults on the oracles (world_faults.cc)
+  Guarantees owed(uint32_t sites = UINT32_MAX) const {
+    return owed_guarantees(scenario_, fault_history_, sites);
+  }
+  uint32_t site_of(uint32_t machine) const { return machine % scenario_.workload.sites; }
+  void track_doomed_disk(uint32_t machine);
+  void track_wrong_clocks();
+  void track_lasting_faults();
+  void excuse_lost_writes(const std::vector<uint32_t>& machines);
+  void record_key_loss(const StoredKey& key, KeyLoss loss);
+  bool damage_record(FaultKind kind);
+  bool can_outvote_damage(uint32_t machine, const StoredKey& key, PlacementId placement) const;
+  void excuse_damaged_keys();
+  // Whether anything but a pause may have disturbed the cluster since this time.
+  bool has_failed_since(uint64_t time_us) const;
+  bool was_paused_since(uint64_t time_us, absl::FunctionRef<bool(const SimNode&)> matters) const;
+  bool was_disturbed_since(uint64_t time_us) const;  // by either
+  bool was_overloaded_since(uint64_t time_us) const;
+  void check_timestamp(const Call& call, const ClientReply& reply);
+  void check_loss_report();
+  void check_expired_values();
 };
 
 }  // namespace vordb::sim

@@ -2,15 +2,18 @@
 // through BoundRef, and the World that owns a copy rebinds these references.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "core/base/box.h"
+#include "core/env/marks.h"
 #include "sim/checkers/configuration_oracle.h"
 #include "sim/checkers/findings.h"
 #include "sim/checkers/oracle.h"
@@ -26,7 +29,9 @@
 #include "sim/workload/client.h"
 #include "sim/workload/user_workload.h"
 #include "sim/workload/workload.h"
+#include "sim/world/availability_probe.h"
 #include "sim/world/bucket_change_load.h"
+#include "sim/world/fault_budget.h"
 #include "sim/world/fault_injector.h"
 #include "sim/world/open_loop_load.h"
 #include "sim/world/permanent_fault_injector.h"
@@ -46,6 +51,7 @@ struct WorldState {
     kPermanentFaults,  // the load continues while a minority of the nodes stays faulty
     kSettle,           // faults stop, and the replicas must converge
     kAudit,            // clients read every key through every node
+    kProbe,            // every partition must accept a new key
     kDone
   };
 
@@ -65,6 +71,12 @@ struct WorldState {
     std::map<std::string, PeerConnection> connections;
     bool is_stopping = false;        // a planned shutdown has begun
     uint64_t drain_deadline_us = 0;  // set once its handover has ended
+    uint64_t excused_groups = 0;     // of a doomed disk: the commits whose loss is excused
+    uint64_t wrong_clock_us = 0;     // when its clock was last seen wrong
+    std::optional<SimRecordStore> old_records;  // the source of reverted records
+    // The large values that had expired at the last check, and the process and epoch at that time.
+    std::set<std::pair<std::string, Hlc>> expired_values;
+    std::pair<uint32_t, uint64_t> expired_values_since;
   };
   struct InFlightMessage {
     uint32_t sender = 0;
@@ -95,6 +107,11 @@ struct WorldState {
   Box<LinkMatrix> links_;
   Box<SimOperator> sim_operator_;
   Box<FaultInjector> faults_;
+  FaultHistory fault_history_;
+  // The keys with a lost or reverted record, and whether the other replicas must outvote it.
+  std::map<StoredKey, bool> damaged_keys_;
+  std::array<uint64_t, kMarkCount> marks_{};
+  AvailabilityProbe probe_;
   PermanentFaultInjector permanent_faults_;
   OpenLoopLoad open_loop_;
   RedisLoad redis_load_;
@@ -123,10 +140,18 @@ struct WorldState {
   uint64_t last_unsettled_us_ = 0;       // when the membership was last seen changing
   uint64_t last_unhealthy_us_ = 0;       // when some node was last seen down, stalled or cut off
   uint64_t false_suspicion_us_ = 0;      // when a node may last have been falsely suspected
-  uint64_t preferred_remote_us_ = 0;     // when a node may last have preferred a remote replica
+  // When fault points dropped the latest responses of replicas, oldest first. Only a series of
+  // such losses makes a request late.
+  std::array<uint64_t, 3> ignored_responses_us_{};
+  uint64_t preferred_remote_us_ = 0;  // when a node may last have preferred a remote replica
   // True once a fault point has made a read reserve memory for the largest possible response.
   bool has_forced_reservation_ = false;
-  uint64_t disk_changed_us_ = 0;  // when a disk was last wiped or restored
+  uint64_t wrong_time_until_us_ = 0;  // when the effects of wrong clocks end
+  uint64_t last_lagging_us_ = 0;      // when a replica last had yet to catch up after a fault
+  uint64_t next_scrub_us_ = 0;
+  uint64_t expiry_checked_us_ = 0;
+  bool has_reportable_loss_ = false;  // a destroyed disk had the only copy of a write
+  uint64_t disk_changed_us_ = 0;      // when a disk was last wiped or restored
   uint64_t fault_delays_end_us_ =
       0;                       // when the last message or operation delayed by a fault completes
   bool is_buffered_ = false;   // nodes acknowledge writes before fsync

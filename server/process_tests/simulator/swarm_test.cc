@@ -111,8 +111,6 @@ TEST_CASE("swarm: cluster regression seeds" * doctest::test_suite("long")) {
   check_passes("--seeds 4123541899..4123541899", "membership-churn");
   // A departing member received the first batch of its missing data but never the next.
   check_passes("--set duration_ms=4000 --seeds 920000083..920000083", "everything");
-  // A member that had joined sent a malformed bootstrap entry.
-  check_passes("--set clients.max_think_us=20000 --seeds 7400059..7400059", "bootstrap-by-seeds");
   // A batch after a handoff rewrote the record of the dropped vnode.
   check_passes("--set clients.max_think_us=20000 --seeds 7400015..7400015", "membership-churn");
 }
@@ -146,8 +144,8 @@ TEST_CASE("swarm: fresh seeds of each cluster scenario pass" * doctest::test_sui
   uint64_t from = 0;
   for (const char* scenario :
        {"three-node-crashes", "partitions", "clocks-and-disks", "ttl-and-deletes",
-        "membership-churn", "address-changes", "buckets", "bootstrap", "everything", "kill",
-        "partition-delay", "combined", "rolling-upgrade", "users", "permanent-faults"}) {
+        "membership-churn", "buckets", "bootstrap", "everything", "kill", "partition-delay",
+        "combined", "users", "permanent-faults"}) {
     check_passes("--set duration_ms=4000 --jobs 2" + fresh_seeds(from, kSeeds), scenario);
     from += kSeeds;
   }
@@ -166,6 +164,24 @@ TEST_CASE("run: the three chaos scenarios pass with full coverage at their defau
                                              VORDB_SOURCE_DIR + "/scenarios/" + scenario + ".json");
     CHECK_MESSAGE(result.exit_status == 0, scenario, "\n", result.out, result.err);
   }
+}
+
+TEST_CASE("swarm: drawn scenarios pass") {
+  const ProgramResult result =
+      run_command(std::string(VORDB_BIN_DIR) + "/vordb-sim swarm --random --keep '' --seeds 1..40");
+  CHECK_MESSAGE(result.exit_status == 0, result.out, result.err);
+}
+
+TEST_CASE("run: a drawn scenario runs in the same way from its printed file") {
+  const std::string run = std::string(VORDB_BIN_DIR) + "/vordb-sim run ";
+  const auto hash_of = [](const std::string& command) {
+    const ProgramResult result = run_command(command);
+    const size_t at = result.out.find("\nhash ");
+    REQUIRE_MESSAGE(at != std::string::npos, result.out, result.err);
+    return result.out.substr(at, 38);
+  };
+  CHECK(hash_of(run + "--random --seed 7") ==
+        hash_of(run + "--random --seed 7 --print-scenario | " + run + "/dev/stdin"));
 }
 
 TEST_CASE("swarm: the canary fails about one run in 100 and is reported") {

@@ -30,6 +30,7 @@ struct RunArguments {
   std::string trace;
   std::string recording;
   bool json = false;
+  bool print_scenario = false;
   bool in_process = false;
 };
 
@@ -98,6 +99,8 @@ int run_job(const RunJob& job) {
   if (!result.findings.has_no_violations())
     text +=
         format_failure(make_failure(result), 0, run_command_line(job.arguments.scenario, job.seed));
+  if (!result.findings.has_no_violations() && job.arguments.scenario.is_random)
+    text += "scenario:\n" + format_scenario(job.scenario);
   return print(text, code);
 }
 
@@ -105,11 +108,15 @@ int run(const RunArguments& arguments) {
   const std::string path_error =
       check_output_paths({arguments.scenario.file}, {arguments.trace, arguments.recording});
   if (!path_error.empty()) return usage_error(path_error);
-  const absl::StatusOr<Scenario> scenario = load_scenario_file(arguments.scenario);
-  if (!scenario.ok()) return usage_error(std::string(scenario.status().message()));
-  uint64_t seed = scenario->seed;
+  if (arguments.scenario.is_random != arguments.scenario.file.empty())
+    return usage_error("run expects either a scenario file or --random");
+  uint64_t seed = 1;
   if (!arguments.seed.empty() && !parse_option("--seed", arguments.seed, 0, UINT64_MAX, seed))
     return kExitUsage;
+  const absl::StatusOr<Scenario> scenario = load_scenario_file(arguments.scenario, seed);
+  if (!scenario.ok()) return usage_error(std::string(scenario.status().message()));
+  if (arguments.print_scenario) return print(format_scenario(*scenario), kExitPass);
+  if (arguments.seed.empty()) seed = scenario->seed;
   RunJob job{*scenario, arguments, seed};
   const InterruptGuard passes_signals_to_subprocess;
   return arguments.in_process
@@ -123,7 +130,11 @@ void add_run(CommandLine& line) {
   const auto arguments = std::make_shared<RunArguments>();
   Subcommand command =
       line.add("run", "Run a scenario with one seed", [arguments] { return run(*arguments); });
-  add_scenario_options(command, arguments->scenario);
+  command.option("scenario", arguments->scenario.file, "Scenario file (see scenarios/)");
+  command.flag("--random", arguments->scenario.is_random, "Draw the scenario from the seed");
+  add_override_option(command, arguments->scenario.overrides);
+  command.flag("--print-scenario", arguments->print_scenario,
+               "Print the scenario as a file, and do not run it");
   command.option("--seed", arguments->seed,
                  "Use this random seed (default: the scenario's seed, or 1)");
   command.option("--trace", arguments->trace, "Write the trace of each event to this file");

@@ -24,6 +24,7 @@
 #include "sim/cli/runs/swarm_report.h"
 #include "sim/cli/runs/swarm_store.h"
 #include "sim/replay/provenance.h"
+#include "sim/scenario/random_scenario.h"
 
 namespace vordb::sim::cli {
 
@@ -45,6 +46,7 @@ struct SwarmArguments {
   std::string markdown;  // file path; empty: none
   std::string junit;     // file path; empty: none
   bool json = false;
+  bool is_random = false;
 };
 
 // The parsed arguments.
@@ -88,6 +90,17 @@ bool parse(const SwarmArguments& arguments, SwarmJob& job) {
     report.scenario = *std::move(scenario);
     job.reports.push_back(std::move(report));
   }
+  if (!arguments.is_random)
+    return !job.reports.empty() || fail("swarm expects scenario files or --random");
+  SwarmReport& report = job.reports.emplace_back();
+  report.arguments = {"", arguments.sets, true};
+  if (const absl::Status first = load_scenario_file(report.arguments, job.seeds.first).status();
+      !first.ok())
+    return fail(std::string(first.message()));
+  // Stands for all drawn scenarios, in reports and in the --state file.
+  report.scenario.name = kRandomScenarioName;
+  report.scenario.text = run_command_line(report.arguments, 0);
+  report.scenario.minimum.crashes = 0;
   return true;
 }
 
@@ -105,6 +118,10 @@ absl::Status run_scenario_swarm(const SwarmArguments& arguments, const SwarmJob&
     options.budget_ms = left_ms / uint64_t(&job.reports.back() - &report + 1);
   }
   options.show_progress = !arguments.json;
+  if (report.arguments.is_random)
+    options.draw_scenario = [&](uint64_t seed) {
+      return load_scenario_file(report.arguments, seed);
+    };
   absl::Status stored;
   if (state != nullptr) {
     std::string warning;
@@ -139,17 +156,22 @@ void report_failures(const SwarmArguments& arguments, const SwarmJob& job, Swarm
   ProgressPrinter progress(!arguments.json);
   for (size_t i = 0; i < report.failures.size(); ++i) {
     Failure& failure = report.failures[i];
+    const Scenario scenario =
+        report.arguments.is_random
+            ? load_scenario_file(report.arguments, failure.seed).value_or(report.scenario)
+            : report.scenario;
     // Recording a run that timed out would hang again.
     if (should_save && i < kFailuresSaved && failure.property != kRunTimeout) {
       progress.show(absl::StrCat("saving seed ", failure.seed, " of ", failure.signature));
       const std::string error =
-          save_failure(report.scenario, occurrence_of_name(job, report), arguments.keep,
+          save_failure(scenario, occurrence_of_name(job, report), arguments.keep,
                        {job.shrink_seconds, job.jobs}, report.replay_command(failure), failure);
       progress.clear();
       if (!error.empty()) std::cerr << "vordb-sim: cannot save the failure: " << error << "\n";
     }
     if (!arguments.json)
       std::cout << format_failure(failure, report.swarm.runs, report.replay_command(failure))
+                << (report.arguments.is_random ? "scenario:\n" + format_scenario(scenario) : "")
                 << std::flush;
   }
 }
@@ -209,7 +231,9 @@ void add_swarm(CommandLine& line) {
   const auto arguments = std::make_shared<SwarmArguments>();
   Subcommand command = line.add("swarm", "Run scenarios with many seeds and summarize the results",
                                 [arguments] { return swarm(*arguments); });
-  command.required("scenario", arguments->scenarios, "Scenario files (see scenarios/)");
+  command.option("scenario", arguments->scenarios, "Scenario files (see scenarios/)");
+  command.flag("--random", arguments->is_random,
+               "Let each seed draw its own scenario: the cluster, the workload and the faults");
   add_override_option(command, arguments->sets);
   command.option(
       "--seeds", arguments->seeds,

@@ -11,6 +11,7 @@
 #include "core/base/utf8.h"
 #include "server/common/read_bytes.h"
 #include "sim/cli/common/output.h"
+#include "sim/scenario/random_scenario.h"
 
 namespace vordb::sim::cli {
 
@@ -35,9 +36,10 @@ bool parse_set(const std::string& text, Override& out) {
   return true;
 }
 
-absl::StatusOr<Scenario> read_scenario_file(const ScenarioArguments& arguments) {
-  std::string text;
-  const int failure = server::read_bytes(arguments.file, kMaxScenarioBytes, &text);
+absl::StatusOr<Scenario> read_scenario_file(const ScenarioArguments& arguments, uint64_t seed) {
+  std::string text = arguments.is_random ? draw_scenario(seed) : "";
+  const int failure =
+      arguments.is_random ? 0 : server::read_bytes(arguments.file, kMaxScenarioBytes, &text);
   if (failure == EISDIR) return absl::InvalidArgumentError("is a directory, not a scenario file");
   if (failure == EFBIG)
     return absl::InvalidArgumentError(
@@ -56,21 +58,18 @@ absl::StatusOr<Scenario> read_scenario_file(const ScenarioArguments& arguments) 
 
 }  // namespace
 
-void add_scenario_options(Subcommand& command, ScenarioArguments& arguments) {
-  command.required("scenario", arguments.file, "Scenario file (see scenarios/)");
-  add_override_option(command, arguments.overrides);
-}
-
 void add_override_option(Subcommand& command, std::vector<std::string>& overrides) {
   command.repeated("--set", overrides,
                    "Override a scenario setting with key=value, for example faults.swarm=false");
 }
 
-absl::StatusOr<Scenario> load_scenario_file(const ScenarioArguments& arguments) {
-  absl::StatusOr<Scenario> scenario = read_scenario_file(arguments);
+absl::StatusOr<Scenario> load_scenario_file(const ScenarioArguments& arguments, uint64_t seed) {
+  absl::StatusOr<Scenario> scenario = read_scenario_file(arguments, seed);
   if (scenario.ok()) return scenario;
+  const std::string name =
+      arguments.is_random ? absl::StrCat("the scenario of seed ", seed) : arguments.file;
   return absl::Status(scenario.status().code(),
-                      absl::StrCat(arguments.file, ": ", scenario.status().message()));
+                      absl::StrCat(name, ": ", scenario.status().message()));
 }
 
 bool parse_event_range(const EventArguments& arguments, TimelineBounds& bounds) {
@@ -99,7 +98,9 @@ std::string shell_quote(const std::string& text) {
 }
 
 std::string run_command_line(const ScenarioArguments& scenario, uint64_t seed) {
-  std::string line = absl::StrCat("vordb-sim run ", shell_quote(scenario.file), " --seed ", seed);
+  std::string line =
+      absl::StrCat("vordb-sim run ", scenario.is_random ? "--random" : shell_quote(scenario.file),
+                   " --seed ", seed);
   for (const std::string& set : scenario.overrides)
     absl::StrAppend(&line, " --set ", shell_quote(set));
   return line;

@@ -17,12 +17,13 @@ namespace vordb::sim::cli {
 struct ScenarioArguments {
   std::string file;
   std::vector<std::string> overrides;  // key=value
+  bool is_random = false;              // the seed draws the scenario, and `file` is empty
 };
-void add_scenario_options(Subcommand& command, ScenarioArguments& arguments);
 void add_override_option(Subcommand& command, std::vector<std::string>& overrides);
 // Reads the scenario and applies the overrides. Returns NotFound if the file cannot be read, and
-// InvalidArgument if it or an override is invalid. Messages start with the file name.
-absl::StatusOr<Scenario> load_scenario_file(const ScenarioArguments& arguments);
+// InvalidArgument if it or an override is invalid. Messages start with the file name. `seed` is
+// used only to draw a random scenario.
+absl::StatusOr<Scenario> load_scenario_file(const ScenarioArguments& arguments, uint64_t seed = 1);
 
 // The unparsed values of --from-event and --until.
 struct EventArguments {

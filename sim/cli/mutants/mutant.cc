@@ -13,6 +13,7 @@
 #include "core/base/fingerprint.h"
 #include "server/common/read_bytes.h"
 #include "sim/checkers/findings.h"
+#include "sim/scenario/random_scenario.h"
 #include "sim/scenario/scenario.h"
 
 namespace vordb::sim::cli {
@@ -53,7 +54,8 @@ absl::Status parse_check_header(const std::string& text, Mutant& mutant) {
 
 absl::Status parse_scenario(const std::string& text, Mutant& mutant) {
   const std::vector<std::string> words = absl::StrSplit(text, ' ', absl::SkipEmpty());
-  const std::vector<std::string>& known = registered_scenarios();
+  std::vector<std::string> known = registered_scenarios();
+  known.emplace_back(kRandomScenarioName);
   if (words.empty() || std::find(known.begin(), known.end(), words[0]) == known.end())
     return malformed("Scenario: unknown scenario in \"", text, "\"; expected one of ",
                      absl::StrJoin(known, ", "));

@@ -14,6 +14,7 @@
 #include "sim/cli/common/exit_code.h"
 #include "sim/cli/common/process.h"
 #include "sim/cli/common/stopwatch.h"
+#include "sim/scenario/random_scenario.h"
 
 namespace vordb::sim::cli {
 
@@ -118,7 +119,10 @@ std::vector<std::string> scenario_argv(const Mutant& mutant, const MutantCheck& 
                                        const std::string& program, const char* command,
                                        const std::vector<std::string>& options) {
   std::vector<std::string> argv = {
-      program, command, absl::StrCat(search.source, "/scenarios/", check.subject, ".json")};
+      program, command,
+      check.subject == kRandomScenarioName
+          ? "--random"
+          : absl::StrCat(search.source, "/scenarios/", check.subject, ".json")};
   argv.insert(argv.end(), options.begin(), options.end());
   for (const std::string& setting : mutant.settings) argv.insert(argv.end(), {"--set", setting});
   return argv;

@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "sim/cli/common/arguments.h"
+#include "sim/scenario/random_scenario.h"
 
 namespace vordb::sim::cli::mutant_test {
 namespace {
@@ -64,8 +65,9 @@ TEST_CASE("mutant: every patch has valid headers and scenario settings") {
   for (const Mutant& mutant : *mutants) {
     for (const MutantCheck& check : mutant.checks) {
       if (check.kind != MutantCheck::Kind::kScenario) continue;
-      const auto scenario = load_scenario_file(
-          {VORDB_SOURCE_DIR "/scenarios/" + check.subject + ".json", mutant.settings});
+      const auto scenario =
+          load_scenario_file({VORDB_SOURCE_DIR "/scenarios/" + check.subject + ".json",
+                              mutant.settings, check.subject == kRandomScenarioName});
       CHECK_MESSAGE(scenario.ok(), mutant.name, ": ", scenario.status().ToString());
     }
   }

@@ -26,6 +26,7 @@ void append_cluster_table(std::string& out, const NetworkStats& network,
 }
 
 std::string format_configured_rate(const FaultPlan& plan, FaultKind kind) {
+  if (plan.every_ms[size_t(kind)] == 0 && plan.targeted_crash_per_million == 0) return "-";
   if (kind == FaultKind::kTargetedCrash)
     return absl::StrCat(plan.targeted_crash_per_million, " ppm");
   return absl::StrCat(plan.every_ms[size_t(kind)], " ms");
@@ -86,13 +87,14 @@ void append_fault_point_table(std::string& out, const std::vector<FaultPointTota
 }
 
 void append_property_table(std::string& out, const std::vector<PropertyCount>& counts) {
-  absl::StrAppendFormat(&out, "\n%-28s %12s %12s %9s\n", "property", "evaluated", "relevant",
-                        "violated");
+  absl::StrAppendFormat(&out, "\n%-28s %12s %12s %9s %8s\n", "property", "evaluated", "relevant",
+                        "violated", "excused");
   for (int property = 0; property < kPropertyCount; ++property) {
     const PropertyCount& count = counts[size_t(property)];
-    if (count.checks == 0 && count.failed_checks == 0) continue;
-    absl::StrAppendFormat(&out, "%-28s %12u %12u %9u\n", to_string(Property(property)),
-                          count.checks, count.relevant_checks, count.failed_checks);
+    if (count.checks + count.failed_checks + count.excused_checks == 0) continue;
+    absl::StrAppendFormat(&out, "%-28s %12u %12u %9u %7u%%\n", to_string(Property(property)),
+                          count.checks, count.relevant_checks, count.failed_checks,
+                          count.excused_percent());
   }
 }
 

@@ -158,6 +158,7 @@ std::string to_json(const Scenario& scenario, const RunResult& result, uint64_t 
                {"low_activity", result.is_low_activity},
                {"untested", result.coverage_gaps}};
   if (!scenario.sites.names.empty()) json["sites"] = sites_to_json(scenario, result.sites);
+  json["marks"] = marks_to_json(result.marks);
   json["violations"] = Json::array();
   for (const Violation& violation : result.findings.violations())
     json["violations"].push_back(
@@ -168,6 +169,14 @@ std::string to_json(const Scenario& scenario, const RunResult& result, uint64_t 
          {"expected", describe_property(violation.property)},
          {"signature", violation_signature(violation.property, violation.text)}});
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+std::string format_scenario(const Scenario& scenario) {
+  const Json json = Json::parse(scenario.text);
+  std::string out;
+  for (const auto& [name, value] : json.items())
+    absl::StrAppend(&out, out.empty() ? "{" : ",", "\n  ", Json(name).dump(), ": ", value.dump());
+  return out + "\n}\n";
 }
 
 std::string json_line(const Json& result) {

@@ -27,4 +27,7 @@ std::string json_line(const nlohmann::json& result);
 // Adds `version` and `command` to the top-level object of a JSON result.
 void add_provenance(nlohmann::json& result);
 
+// Returns the scenario as a file, with one line per top-level setting.
+std::string format_scenario(const Scenario& scenario);
+
 }  // namespace vordb::sim::cli

@@ -22,13 +22,20 @@ nlohmann::json to_json(const ClientStats& clients) {
   return json;
 }
 
+nlohmann::json marks_to_json(const std::array<uint64_t, kMarkCount>& marks) {
+  nlohmann::json json = nlohmann::json::object();
+  for (size_t mark = 0; mark < kMarkCount; ++mark) json[kMarkNames[mark]] = marks[mark];
+  return json;
+}
+
 nlohmann::json to_json(const Findings& findings) {
   nlohmann::json json = nlohmann::json::object();
   for (int property = 0; property < kPropertyCount; ++property) {
     const PropertyCount& count = findings.count(Property(property));
     json[to_string(Property(property))] = {{"evaluated", count.checks},
                                            {"relevant", count.relevant_checks},
-                                           {"violated", count.failed_checks}};
+                                           {"violated", count.failed_checks},
+                                           {"excused", count.excused_checks}};
   }
   return json;
 }

@@ -15,5 +15,6 @@ nlohmann::json to_json(const OperatorStats& operators);
 nlohmann::json to_json(const FaultPointStats& fault_points);
 // Encodes the statistics of injected faults, including crashes and disk faults.
 nlohmann::json faults_to_json(const RunResult& result);
+nlohmann::json marks_to_json(const std::array<uint64_t, kMarkCount>& marks);
 
 }  // namespace vordb::sim::cli

@@ -19,6 +19,7 @@
 #include "absl/strings/str_cat.h"
 #include "sim/cli/common/exit_code.h"
 #include "sim/cli/common/interrupt.h"
+#include "sim/cli/common/output.h"
 #include "sim/cli/common/process.h"
 #include "sim/cli/common/progress.h"
 #include "sim/cli/common/stderr_capture.h"
@@ -55,16 +56,18 @@ void write_all(int file, const std::string& text) {
 }
 
 // Runs at least one seed, even if there is no time left.
-[[noreturn]] void run_worker(const Scenario& scenario, SeedQueue seeds, int out,
-                             const std::function<bool()>& has_time) {
+[[noreturn]] void run_worker(const std::function<absl::StatusOr<Scenario>(uint64_t)>& scenario_of,
+                             SeedQueue seeds, int out, const std::function<bool()>& has_time) {
   for (bool is_first = true; !seeds.empty() && (is_first || has_time());
        is_first = false, seeds.advance()) {
     const Stopwatch stopwatch;
     try {
-      auto world = std::make_unique<World>(scenario, seeds.next());
+      const absl::StatusOr<Scenario> scenario = scenario_of(seeds.next());
+      if (!scenario.ok()) exit_child(not_run_error(std::string(scenario.status().message())));
+      auto world = std::make_unique<World>(*scenario, seeds.next());
       RunResult result = world->run();
       result.seed = seeds.next();
-      write_all(out, to_json(scenario, result, stopwatch.ms()) + "\n");
+      write_all(out, to_json(*scenario, result, stopwatch.ms()) + "\n");
     } catch (const std::bad_alloc&) {
       _exit(kExitNotRun);
     }
@@ -78,6 +81,7 @@ class Swarm {
       : scenario_(scenario),
         timeout_seconds_(options.timeout_seconds),
         budget_ms_(options.budget_ms),
+        draw_scenario_(std::move(options.draw_scenario)),
         on_run_(std::move(options.on_run)),
         result_(std::move(options.previous_results)),
         previous_runs_(result_.runs),
@@ -179,7 +183,9 @@ class Swarm {
         if (!other.is_idle()) close(other.pipe);
       }
       if (errors.ok() && !errors.redirect_stderr()) _exit(kExitNotRun);
-      run_worker(scenario_, worker.seeds, ends[1], [this] { return has_time(); });
+      run_worker(
+          [this](uint64_t seed) { return draw_scenario_ ? draw_scenario_(seed) : scenario_; },
+          worker.seeds, ends[1], [this] { return has_time(); });
     }
     const int error = errno;
     close(ends[1]);
@@ -284,6 +290,7 @@ class Swarm {
   const Stopwatch stopwatch_;
   uint64_t polled_ms_ = 0;
   uint64_t active_ms_ = 0;  // real time, without the periods in which the swarm was suspended
+  std::function<absl::StatusOr<Scenario>(uint64_t)> draw_scenario_;
   std::function<void(std::string_view)> on_run_;
   SwarmResult result_;
   uint64_t previous_runs_;

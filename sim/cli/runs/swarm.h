@@ -24,6 +24,8 @@ struct SwarmOptions {
   std::optional<uint64_t> budget_ms;
   bool show_progress = false;    // print progress to standard error
   SwarmResult previous_results;  // results of earlier runs, which are counted and not repeated
+  // Optional. Draws the scenario of each seed, which then replaces that of the swarm.
+  std::function<absl::StatusOr<Scenario>(uint64_t seed)> draw_scenario;
   // Optional. Receives each completed run as a line of JSON; see add_run().
   std::function<void(std::string_view line)> on_run;
 };

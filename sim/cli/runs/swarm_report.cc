@@ -96,6 +96,17 @@ std::string format_report(const Scenario& scenario, const SwarmResult& swarm) {
   if (const std::vector<std::string> unfired = unfired_fault_points(swarm.fault_points);
       !unfired.empty())
     absl::StrAppend(&out, "never fired: ", absl::StrJoin(unfired, ", "), "\n");
+  std::vector<std::string> unreached;
+  absl::StrAppendFormat(&out, "\n%-28s %12s\n", "coverage mark", "runs");
+  for (size_t mark = 0; mark < kMarkCount; ++mark) {
+    if (swarm.runs_with_mark[mark] == 0) {
+      unreached.emplace_back(kMarkNames[mark]);
+    } else {
+      absl::StrAppendFormat(&out, "%-28s %12u\n", kMarkNames[mark], swarm.runs_with_mark[mark]);
+    }
+  }
+  if (!unreached.empty())
+    absl::StrAppend(&out, "never reached: ", absl::StrJoin(unreached, ", "), "\n");
   if (swarm.network.sent > 0) {
     append_cluster_table(out, swarm.network, swarm.operators);
     append_message_table(out, swarm.messages);
@@ -124,7 +135,8 @@ Json to_json(const SwarmReport& report) {
     const PropertyCount& count = swarm.properties[size_t(property)];
     json["properties"][to_string(Property(property))] = {{"evaluated", count.checks},
                                                          {"relevant", count.relevant_checks},
-                                                         {"violated", count.failed_checks}};
+                                                         {"violated", count.failed_checks},
+                                                         {"excused", count.excused_checks}};
   }
   for (int kind = 0; kind < kFaultKinds; ++kind) {
     const FaultTotals& sum = swarm.faults[size_t(kind)];
@@ -141,6 +153,7 @@ Json to_json(const SwarmReport& report) {
         {"runs", sum.runs}, {"reached", sum.reach_count}, {"fired", sum.fire_count}};
   }
   json["unfired_fault_points"] = unfired_fault_points(swarm.fault_points);
+  json["marks"] = marks_to_json(swarm.runs_with_mark);
   json["seeds"] = Json::array();
   for (const SwarmResult::SeedResult& seed : swarm.seeds)
     json["seeds"].push_back({{"seed", seed.seed},

@@ -28,6 +28,7 @@ constexpr double kSigmas = 6;
 // depends on one. A swarm of this size misses a case that one run in seven reaches with a
 // probability of 2 in 10 million.
 constexpr uint64_t kFullCoverageRuns = 100;
+constexpr uint64_t kMaxExcusedPercent = 33;
 
 // Reports a gap that a correct scenario has by chance in a small swarm.
 void add_sampling_gap(SwarmResult& swarm, std::string gap) {
@@ -159,7 +160,10 @@ absl::Status add_run(std::string_view json_line, SwarmResult& swarm) {
     swarm.properties[size_t(property)].checks += count["evaluated"].get<uint64_t>();
     swarm.properties[size_t(property)].relevant_checks += count["relevant"].get<uint64_t>();
     swarm.properties[size_t(property)].failed_checks += count["violated"].get<uint64_t>();
+    swarm.properties[size_t(property)].excused_checks += count["excused"].get<uint64_t>();
   }
+  for (size_t mark = 0; mark < kMarkCount; ++mark)
+    swarm.runs_with_mark[mark] += json["marks"][kMarkNames[mark]] != 0;
   for (const NetworkField& field : kNetworkFields)
     swarm.network.*field.field += json["network"][field.name].get<uint64_t>();
   swarm.operators.requests += json["operators"]["requested"].get<uint64_t>();
@@ -221,6 +225,13 @@ void check_coverage(const Scenario& scenario, SwarmResult& swarm) {
                                                first->seed, ": ", first->reason));
   }
   report_ineffective_faults(scenario, swarm);
+  for (int property = 0; property < kPropertyCount; ++property) {
+    const uint64_t percent = swarm.properties[size_t(property)].excused_percent();
+    if (percent <= kMaxExcusedPercent) continue;
+    add_sampling_gap(swarm, absl::StrCat("faults excused ", percent, "% of the checks of ",
+                                         to_string(Property(property)),
+                                         ": make the loss of disks and records less frequent"));
+  }
   for (const Property property : scenario.minimum.required_properties) {
     if (swarm.properties[size_t(property)].relevant_checks == 0)
       add_sampling_gap(swarm,

@@ -69,6 +69,7 @@ struct SwarmResult {
   // it.
   std::vector<uint64_t> disk_faults_injected = std::vector<uint64_t>(kDiskFaults);
   std::vector<uint64_t> disk_faults_hit = std::vector<uint64_t>(kDiskFaults);
+  std::array<uint64_t, kMarkCount> runs_with_mark{};
   NetworkStats network;
   OperatorStats operators;
   MessageCoverage messages;
@@ -95,7 +96,8 @@ std::vector<std::string> under_tested_reasons(const SwarmResult& swarm);
 absl::Status add_run(std::string_view json_line, SwarmResult& swarm);
 // Sorts the seeds and fills in the gaps of `swarm`; call it after adding all runs. Each fault must
 // have occurred at its configured rate, and at most half of the runs may have low activity. From
-// 100 runs on, each required property must have been exercised, and each fault have taken effect.
+// 100 runs on, each required property must have been exercised, each fault have taken effect,
+// and no property have been excused in more than a third of its checks.
 void check_coverage(const Scenario& scenario, SwarmResult& swarm);
 
 }  // namespace vordb::sim::cli

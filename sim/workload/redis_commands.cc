@@ -1,0 +1,254 @@
+#include "sim/workload/redis_commands.h"
+
+#include <algorithm>
+#include <functional>
+#include <span>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "core/types/redis/commands/command_table.h"
+#include "core/types/redis/script/script.h"
+#include "sim/machine/trace.h"
+
+namespace vordb::sim {
+
+namespace {
+
+using redis::CommandGroup;
+using SyntaxTokens = std::span<const std::string>;
+
+// The keyless commands that are sent in another way, or not at all. A simulated connection has no
+// login, speaks only RESP2, and shares no broker or script cache with the others.
+constexpr std::string_view kSpecialCommands[] = {
+    "multi",   "exec", "discard", "eval", "eval_ro",  "evalsha",     "evalsha_ro",
+    "flushdb", "auth", "hello",   "quit", "flushall", "script|load", "script|flush"};
+
+bool is_data_command(const redis::Command& command) { return command.group <= CommandGroup::kHash; }
+
+std::string upper_name(const redis::Command& command) {
+  return absl::AsciiStrToUpper(std::string(command.name));
+}
+
+// The script's later steps depend on the replies, so the model must know them exactly.
+bool has_exact_reply(const redis::Command& command) {
+  return command.needs != redis::Needs::kPage && command.needs != redis::Needs::kSample &&
+         !command.name.ends_with("ttl") && !command.name.ends_with("time") &&
+         !command.name.ends_with("float");
+}
+
+// Returns the index of the first `token` outside brackets, or the size.
+size_t find_top_level(SyntaxTokens tokens, std::string_view token) {
+  int depth = 0;
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    if (depth == 0 && tokens[i] == token) return i;
+    depth += (tokens[i] == "[") - (tokens[i] == "]");
+  }
+  return tokens.size();
+}
+
+std::string lua_call(const RedisCommand& command, const std::string& first_argument) {
+  std::string call = absl::StrCat("r[#r+1]=redis.pcall('", command[0], "',KEYS[1]");
+  for (size_t i = 2; i < command.size(); ++i) {
+    absl::StrAppend(
+        &call, ",",
+        i == 2 && !first_argument.empty() ? first_argument : absl::StrCat("'", command[i], "'"));
+  }
+  return call + ")";
+}
+
+}  // namespace
+
+const std::vector<std::string>& redis_data_commands() {
+  static const std::vector<std::string> names = [] {
+    std::vector<std::string> found;
+    for (const redis::Command& command : redis::all_commands()) {
+      if (is_data_command(command)) found.push_back(upper_name(command));
+    }
+    return found;
+  }();
+  return names;
+}
+
+std::vector<RedisCommand> as_transaction(std::vector<RedisCommand> commands) {
+  commands.insert(commands.begin(), {"MULTI"});
+  commands.push_back({"EXEC"});
+  return commands;
+}
+
+RedisCommandGenerator::RedisCommandGenerator(const ChoiceStream& choices,
+                                             const std::vector<std::string>& names, uint64_t now_ms,
+                                             std::string main_key,
+                                             std::vector<std::string> other_keys)
+    : choices_(choices),
+      names_(names.empty() ? redis_data_commands() : names),
+      now_ms_(now_ms),
+      main_key_(std::move(main_key)),
+      other_keys_(std::move(other_keys)) {}
+
+std::string RedisCommandGenerator::argument(std::string_view placeholder) const {
+  const auto is_one_of = [&](std::initializer_list<std::string_view> names) {
+    return std::find(names.begin(), names.end(), placeholder) != names.end();
+  };
+  const auto digit = int64_t(choices_.below(Decision::kElement, 6));
+  const int64_t ttl_ms = digit == 0 ? 1'000'000'000 : 30 * digit * digit * digit;
+  if (placeholder == "key" || placeholder == "newkey")
+    return other_keys_.empty() ? main_key_ : other_keys_[size_t(digit) % other_keys_.size()];
+  if (placeholder == "value") return absl::StrCat(digit == 5 ? "v" : "", digit);
+  if (placeholder == "member") return absl::StrCat("m", digit);
+  if (placeholder == "field") return absl::StrCat("f", digit);
+  if (placeholder == "seconds") return absl::StrCat(ttl_ms / 1000 + 1);
+  if (placeholder == "milliseconds") return absl::StrCat(ttl_ms);
+  if (placeholder == "unix-seconds") return absl::StrCat((int64_t(now_ms_) + ttl_ms) / 1000);
+  if (placeholder == "unix-milliseconds") return absl::StrCat(int64_t(now_ms_) + ttl_ms - 100);
+  if (is_one_of({"increment", "decrement", "start", "end"})) return absl::StrCat(digit - 2);
+  if (is_one_of({"count", "limit", "offset"})) return absl::StrCat(digit % 2 + 1);
+  if (placeholder == "pattern") return digit < 4 ? "*" : "*1";
+  if (placeholder == "type") return digit < 3 ? "string" : "hash";
+  // The arguments of keyless commands, whose replies need only be well-formed.
+  return placeholder == "cursor" ? "0" : absl::StrCat(digit);
+}
+
+// The syntax has literal words in upper case, placeholders, `[optional parts]`, `a | b`, and `...`
+// after a sequence that may be repeated.
+RedisCommand RedisCommandGenerator::expand(std::string_view name, std::string_view syntax,
+                                           Scope scope) const {
+  RedisCommand command = absl::StrSplit(absl::AsciiStrToUpper(std::string(name)), '|');
+  bool has_key = false;
+  const std::function<void(SyntaxTokens)> add = [&](SyntaxTokens tokens) {
+    if (const size_t bar = find_top_level(tokens, "|"); bar < tokens.size())
+      return add(below(3) == 0 ? tokens.first(bar) : tokens.subspan(bar + 1));
+    for (size_t i = 0; i < tokens.size(); ++i) {
+      if (tokens[i] == "[") {
+        const SyntaxTokens rest = tokens.subspan(i + 1);
+        const SyntaxTokens part = rest.first(find_top_level(rest, "]"));
+        i += part.size() + 1;
+        if ((scope == Scope::kAnyKeys || part[0] != "key") && below(2) == 0) add(part);
+      } else if (tokens[i] == "...") {
+        if (below(2) == 0) add(tokens.first(i));
+      } else if (absl::ascii_isupper(uint8_t(tokens[i][0]))) {
+        command.push_back(tokens[i]);
+      } else {
+        const bool is_first_key = tokens[i] == "key" && !std::exchange(has_key, true);
+        command.push_back(is_first_key ? main_key_ : argument(tokens[i]));
+      }
+    }
+  };
+  const std::vector<std::string> tokens = absl::StrSplit(
+      absl::StrReplaceAll(std::string(syntax), {{"[", "[ "}, {"]", " ]"}}), ' ', absl::SkipEmpty());
+  add(tokens);
+  if (syntax.starts_with("numkeys"))
+    command[1] = absl::StrCat(std::ranges::find(command, "LIMIT") - command.begin() - 2);
+  if (name.ends_with("float") && below(2) == 0) command.back() = "0.5";
+  if (name.find("rand") == 1 && command.size() > 2 && below(2) == 0) command[2].insert(0, "-");
+  return command;
+}
+
+// Each key has a preferred type, or most commands would fail with WRONGTYPE. Reads of the TTL and
+// similar commands are drawn less often than writes.
+RedisCommand RedisCommandGenerator::data_command(Scope scope) const {
+  constexpr CommandGroup kTypes[] = {CommandGroup::kString, CommandGroup::kSet,
+                                     CommandGroup::kHash};
+  const CommandGroup preferred = kTypes[digest_of(main_key_) % std::size(kTypes)];
+  std::vector<const redis::Command*> candidates;
+  for (const std::string& name : names_) {
+    const redis::Command* command = redis::find_command(name);
+    if (scope != Scope::kAnyKeys && command->on_key == nullptr) continue;
+    if (scope == Scope::kScript && !has_exact_reply(*command)) continue;
+    const size_t weight = (command->group == preferred ? 5 : 1) *
+                          (command->has(redis::Command::kAddsData) || name == "DEL" ? 3 : 1);
+    candidates.insert(candidates.end(), weight, command);
+  }
+  if (candidates.empty()) return {"EXISTS", main_key_};
+  const redis::Command& command = *candidates[below(candidates.size())];
+  return expand(command.name, command.syntax, scope);
+}
+
+// The arguments repeat the steps for the model, which does not run Lua.
+RedisCommand RedisCommandGenerator::script(bool is_read_only) const {
+  RedisCommand call = {is_read_only ? "EVAL_RO" : "EVAL", "local r={} ", "1", main_key_};
+  for (uint64_t left = 1 + below(3); left > 0; --left) {
+    RedisCommand step = data_command(Scope::kScript);
+    if (is_read_only && redis::find_command(step[0])->has(redis::Command::kWrites))
+      step = {"TYPE", main_key_};
+    const std::string plain = lua_call(step, "");
+    const bool has_field = step[0][0] == 'H' && step.size() > 2;
+    const std::pair<const char*, std::string> forms[] = {
+        {"once", plain},
+        {"if", absl::StrCat("if r[#r] and r[#r]~=0 then ", plain, " end")},
+        {"unless", absl::StrCat("if not r[#r] or r[#r]==0 then ", plain, " end")},
+        {"twice", absl::StrCat("for i=1,2 do ", plain, " end")},
+        {"follow", lua_call(step, "'f'..(type(r[#r])=='string' and r[#r] or '0')")}};
+    const auto& [form, code] = forms[call.size() == 4 ? 0 : below(has_field ? 5 : 4)];
+    absl::StrAppend(&call[1], code, " ");
+    call.push_back(absl::StrCat(form, " ", absl::StrJoin(step, " ")));
+  }
+  call[1] += "return r";
+  return call;
+}
+
+std::vector<RedisCommand> RedisCommandGenerator::atomic_commands() const {
+  const std::string ttl = argument("milliseconds");
+  switch (below(16)) {
+    case 0:
+      return {{"SET", main_key_, argument("value"), "NX", "PX", ttl}};
+    case 1:
+      return {{"INCR", main_key_}, {"PEXPIRE", main_key_, ttl, "NX"}};
+    case 2:
+      return {data_command(Scope::kMainKey), {"DEL", main_key_}, data_command(Scope::kMainKey)};
+    case 3:
+      return {data_command(Scope::kMainKey), data_command(Scope::kMainKey)};
+    case 4:
+    case 5:
+    case 6:
+      return {script(below(4) == 0)};
+    default:
+      return {data_command(Scope::kMainKey)};
+  }
+}
+
+std::vector<RedisCommand> RedisCommandGenerator::pipeline() const {
+  std::vector<RedisCommand> commands;
+  const auto append = [&](const std::vector<RedisCommand>& more) {
+    commands.insert(commands.end(), more.begin(), more.end());
+  };
+  for (uint64_t left = 1 + choices_.below(Decision::kRedisCommandCount, 3); left > 0; --left) {
+    const uint64_t kind = below(16);
+    if (kind < 6) {
+      commands.push_back(data_command(Scope::kAnyKeys));
+    } else if (kind < 10) {
+      append(atomic_commands());
+    } else if (kind == 10) {
+      // Enough for the session to batch the writes to the main key.
+      for (int i = 0; i < 12; ++i) commands.push_back(data_command(Scope::kMainKey));
+    } else if (kind == 11) {
+      RedisCommand call = script(below(4) == 0);
+      commands.push_back(call);
+      call[0].insert(4, "SHA");
+      call[1] = redis::sha1_hex(call[1]);
+      commands.push_back(std::move(call));
+    } else if (kind == 12) {
+      append(as_transaction({data_command(Scope::kAnyKeys), data_command(Scope::kAnyKeys)}));
+      if (below(4) == 0) commands.back() = {"DISCARD"};
+    } else {
+      append(as_transaction(atomic_commands()));
+    }
+  }
+  return commands;
+}
+
+RedisCommand RedisCommandGenerator::keyless_command() const {
+  std::vector<const redis::Command*> candidates;
+  for (const redis::Command& command : redis::all_commands()) {
+    if (!is_data_command(command) && command.group != CommandGroup::kPubSub &&
+        std::ranges::count(kSpecialCommands, command.name) == 0)
+      candidates.push_back(&command);
+  }
+  const redis::Command& command = *candidates[below(candidates.size())];
+  return expand(command.name, command.syntax, Scope::kMainKey);
+}
+
+}  // namespace vordb::sim

@@ -1,0 +1,140 @@
+#include "sim/world/fault_budget.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "core/storage/codec.h"
+#include "core/storage/record_keys.h"
+#include "sim/machine/replica_reader.h"
+
+namespace vordb::sim {
+
+namespace {
+
+// One disk's replica of a placement.
+struct StoredReplica {
+  crdt::VnodeClock clock;
+  std::map<std::string_view, crdt::Entry> entries;  // by name, without summaries
+  std::set<std::string_view> unreadable;
+
+  StoredReplica(const SimDiskImage& disk, PlacementId id, crdt::VnodeClock stored)
+      : clock(std::move(stored)) {
+    for (const SimRecord* record : stored_entries(disk.records(), id)) {
+      const std::string_view name = std::string_view(record->key).substr(vnode::kTablePrefixBytes);
+      vnode::EntryName parsed;
+      crdt::Entry entry;
+      if (!vnode::parse_entry_name(name, &parsed) || parsed.subkey == crdt::kSummarySubkey)
+        continue;
+      if (record->corruption == RecordCorruption::kNone &&
+          decode_entry(record->key, record->value, &entry).ok()) {
+        entries.emplace(name, std::move(entry));
+      } else {
+        unreadable.insert(name);
+      }
+    }
+  }
+
+  const crdt::Entry& entry(std::string_view name) const {
+    static const crdt::Entry kAbsent;
+    const auto found = entries.find(name);
+    return found == entries.end() ? kAbsent : found->second;
+  }
+  bool has_seen(std::string_view name, const crdt::Dot& dot) const {
+    return clock.contains(dot) || entry(name).context.covers(dot) || entry(name).find(dot);
+  }
+  bool has_removed(std::string_view name, const crdt::Dot& dot) const {
+    return has_seen(name, dot) && !entry(name).find(dot) && !unreadable.contains(name);
+  }
+};
+
+// Returns the names of the entries in which `lost` is ahead of all others.
+std::set<std::string_view> find_lost_entries(const StoredReplica& lost,
+                                             const std::vector<StoredReplica>& others) {
+  const auto none_of_others = [&](const auto& predicate) {
+    return std::none_of(others.begin(), others.end(), predicate);
+  };
+  std::set<std::string_view> names = lost.unreadable;
+  for (const auto& row : lost.entries) {
+    const std::string_view name = row.first;
+    for (const crdt::LiveDot& live : row.second.live) {
+      if (none_of_others([&](const auto& other) { return other.has_seen(name, live.dot); }))
+        names.insert(name);
+    }
+    const crdt::Baseline& reset = row.second.baseline;
+    if (reset != crdt::Baseline{} &&
+        none_of_others([&](const auto& other) { return other.entry(name).baseline == reset; }))
+      names.insert(name);
+  }
+  for (const StoredReplica& holder : others) {
+    for (const auto& row : holder.entries) {
+      const std::string_view name = row.first;
+      for (const crdt::LiveDot& live : row.second.live) {
+        if (lost.has_removed(name, live.dot) &&
+            none_of_others([&](const auto& other) { return other.has_removed(name, live.dot); }))
+          names.insert(name);
+      }
+    }
+  }
+  return names;
+}
+
+}  // namespace
+
+Guarantees owed_guarantees(const Scenario& scenario, const FaultHistory& history, uint32_t sites) {
+  Guarantees owed;
+  // A site that has shrunk has fewer copies of a write than its quorum.
+  owed.min_durable_quorum =
+      history.lost_disks >= scenario.nodes.min_serving || history.has_stale_member
+          ? UINT32_MAX
+          : history.lost_disks + 1;
+  owed.has_unique_members = !history.has_stale_member;
+  owed.keeps_configuration = !history.has_stale_member && !history.has_forced_recovery;
+  owed.has_equal_replicas = !history.has_stale_member && !history.has_damaged_record;
+  if (history.max_clock_error_ms == history.min_clock_error_ms) return owed;
+  // A wrong clock that is outvoted only shifts the median (C33).
+  const uint64_t drift_ms = scenario.node.max_clock_drift_ms;
+  owed.max_clock_lead_ms = owed.max_clock_lag_ms = 100 + drift_ms / 50;
+  if (history.sites_with_wrong_time == 0) return owed;
+  owed.max_clock_lag_ms += uint64_t(-history.min_clock_error_ms);
+  owed.max_clock_lead_ms += 2 * drift_ms + 1000;  // C35, S12
+  if ((history.sites_with_wrong_time & sites) != 0)
+    owed.max_clock_lead_ms += uint64_t(history.max_clock_error_ms);
+  return owed;
+}
+
+std::optional<StoredKey> key_of_entry(const Configuration& configuration,
+                                      std::string_view record_key) {
+  vnode::EntryName name;
+  if (!vnode::parse_entry_name(record_key.substr(vnode::kTablePrefixBytes), &name))
+    return std::nullopt;
+  const Bucket* bucket = configuration.bucket(name.bucket);
+  if (!bucket) return std::nullopt;
+  return StoredKey{bucket->config.name, std::string(name.key)};
+}
+
+std::vector<StoredKey> find_lost_keys(const SimDiskImage& lost, const Configuration& configuration,
+                                      std::span<const SimDiskImage* const> survivors) {
+  std::vector<std::map<PlacementId, crdt::VnodeClock>> clocks;
+  for (const SimDiskImage* disk : survivors) clocks.push_back(stored_clocks(*disk));
+  std::set<StoredKey> keys;
+  for (const auto& [id, clock] : stored_clocks(lost)) {
+    std::vector<StoredReplica> others;
+    for (size_t i = 0; i < survivors.size(); ++i) {
+      if (clocks[i].contains(id)) others.emplace_back(*survivors[i], id, clocks[i].at(id));
+    }
+    if (std::ranges::any_of(others, [&, &clock = clock](const StoredReplica& other) {
+          return other.clock.covers(clock);
+        }))
+      continue;
+    for (const std::string_view entry : find_lost_entries({lost, id, clock}, others)) {
+      vnode::EntryName name;
+      vnode::parse_entry_name(entry, &name);
+      if (const Bucket* bucket = configuration.bucket(name.bucket))
+        keys.insert({bucket->config.name, std::string(name.key)});
+    }
+  }
+  return {keys.begin(), keys.end()};
+}
+
+}  // namespace vordb::sim
