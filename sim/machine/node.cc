@@ -203,9 +203,11 @@ void SimNode::schedule_request(SentRequest request, uint64_t digest) {
   const uint32_t client = request.client;
   // A connection stays on the shard that accepted it.
   const uint16_t shard = uint16_t(client % options_.shards);
-  const uint64_t delay_us =
-      5 +
-      host_->chooser().stream(StreamKind::kConnection, client).below(Decision::kRequestDelay, 100);
+  // Streams are stored densely, and the simulator's own clients have very high numbers.
+  constexpr uint32_t kLastStream = 255;
+  const ChoiceStream choices =
+      host_->chooser().stream(StreamKind::kConnection, std::min(client, kLastStream));
+  const uint64_t delay_us = 5 + choices.below(Decision::kRequestDelay, 100);
   Event scheduled =
       make_event(EventKind::kRequest, shard, ordered_delay(last_request_us_[client], delay_us));
   scheduled.digest = digest;
