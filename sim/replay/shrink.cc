@@ -59,9 +59,8 @@ bool Shrinker::run_all() {
     const bool needs_faults = !enabled_fault_settings(best_.scenario).empty();
     if (i == 0 && needs_faults && !try_smaller_scenarios(false)) return false;
     if (!run_round()) return false;
-    // A default may undo the reduction of a setting, so this stage is not part of every round.
+    // A default may undo the reduction of a setting, so this stage comes last.
     if (!made_progress_) return reset_settings();
-    if (i == 0 && !reset_settings()) return false;
   }
   return false;
 }
