@@ -293,7 +293,9 @@ void OracleDispatcher::on_listing(const Call& call, const std::vector<std::strin
     named[*key] = true;
   }
   for (uint32_t key = 0; key < plan.keys; ++key) {
-    if (impl_->context.loss_of(call.bucket, key).is_excused) {
+    // A listing does not compare replicas.
+    const OracleContext::KeyLossState loss = impl_->context.loss_of(call.bucket, key);
+    if (loss.is_excused || loss.is_damaged) {
       findings.record_excuse(Property::kKeyListingAccurate);
       continue;
     }

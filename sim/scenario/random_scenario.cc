@@ -58,7 +58,7 @@ class ScenarioDrawer {
     count_ = regions == 1 ? pick({1, 2, 2, 2, 3, 3, 3, 3, 4, 5, 6}) : regions + between(0, 4);
     spares_ = count_ == 1 ? pick({0, 0, 2}) : pick({0, 1, 2, 2, 3});
     min_serving_ = between(1, count_ / sites_);
-    if (chance(50)) min_serving_ = std::min<uint64_t>(count_ / sites_, 3);
+    if (chance(65)) min_serving_ = std::min<uint64_t>(count_ / sites_, 3);
     Json& nodes = json_["nodes"];
     nodes = {{"count", count_}, {"spare", spares_}, {"min_serving", min_serving_}};
     if (!are_zones) maybe_set(25, nodes, "zones", {2, 3});
@@ -80,7 +80,7 @@ class ScenarioDrawer {
     const uint64_t available = std::min(n, min_serving_);
     uint64_t w = between(1, available), r = between(1, available);
     if (chance(30)) w = r = 1;
-    if (chance(35)) w = r = std::min(n / 2 + 1, available);
+    if (chance(45)) w = r = std::min(n / 2 + 1, available);
     if (chance(3)) w = n;
     object.update({{"replication_n", n}, {write_name, w}, {read_name, r}});
   }
@@ -245,7 +245,7 @@ class ScenarioDrawer {
     for (int number = 0; number < kFaultKinds; ++number) {
       const auto kind = FaultKind(number);
       const bool is_silent = kind == FaultKind::kWrongClock || damages_record(kind);
-      const size_t weight = is_common(kind) ? 8 : is_silent ? 5 : is_lasting(kind) ? 2 : 1;
+      const size_t weight = is_common(kind) || is_silent ? 8 : is_lasting(kind) ? 2 : 1;
       if (is_possible(kind)) candidates.insert(candidates.end(), weight, kind);
     }
     std::set<FaultKind> kinds;

@@ -97,7 +97,8 @@ Guarantees owed_guarantees(const Scenario& scenario, const FaultHistory& history
   owed.max_clock_lead_ms = owed.max_clock_lag_ms = 100 + drift_ms / 50;
   if (history.sites_with_wrong_time == 0) return owed;
   owed.max_clock_lag_ms += uint64_t(-history.min_clock_error_ms);
-  owed.max_clock_lead_ms += 2 * drift_ms + 1000;  // C35, S12
+  // The tolerance (C35, S12) applies to a node's stored upper bound, which is up to 2 s ahead.
+  owed.max_clock_lead_ms += 2 * drift_ms + 1000 + 2000;
   if ((history.sites_with_wrong_time & sites) != 0)
     owed.max_clock_lead_ms += uint64_t(history.max_clock_error_ms);
   return owed;

@@ -167,7 +167,7 @@ void FaultInjector::set_wrong_clocks(uint64_t now_us) {
   host_->schedule_fault(kind, 1, duration_us, true);
   if (choices.chance(Decision::kCutOffVictims, 500'000)) cut_off(kind, victims);
   // A process that starts with a wrong clock has no earlier reading that contradicts it.
-  if (!choices.chance(Decision::kIsKill, 400'000)) return;
+  if (!choices.chance(Decision::kIsKill, 600'000)) return;
   for (const uint32_t machine : victims)
     host_->crash(machine, SimDiskImage::CrashKind::kKill, "restart with a wrong clock");
 }

@@ -256,6 +256,7 @@ class World : public ClientHost,
   bool was_disturbed_since(uint64_t time_us) const;  // by either
   bool was_overloaded_since(uint64_t time_us) const;
   void check_timestamp(const Call& call, const ClientReply& reply);
+  void check_site_times();
   void check_loss_report();
   void check_expired_values();
 };

@@ -2,6 +2,7 @@
 // which guarantees remain (fault_budget.h), and which errors and fallbacks have a cause.
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -36,6 +37,16 @@ uint64_t earlier_by(uint64_t time_us, uint64_t duration_us) {
 const SimRecord* find_record(const SimRecordStore& records, Family family, std::string_view key) {
   const auto found = records.family(family).find(key);
   return found == records.family(family).end() ? nullptr : found->get();
+}
+
+// D24 applies if every request compares two replicas. An increment builds on the record of its own
+// replica, so counters are not covered.
+bool detects_damage(const Bucket* bucket) {
+  if (!bucket) return false;
+  const BucketConfig& config = bucket->config;
+  return config.replication_n == 3 && config.write_quorum >= 2 && config.read_quorum >= 2 &&
+         (config.type == BucketType::kLww || config.type == BucketType::kOrswot) &&
+         config.ttl_seconds == 0;
 }
 
 }  // namespace
@@ -136,6 +147,7 @@ void World::check_loss_report() {
 
 void World::track_lasting_faults() {
   track_wrong_clocks();
+  check_site_times();
   if (!owed().keeps_configuration) {
     oracles_->excuse_recreated_buckets();
     bucket_changes_.excuse();
@@ -231,6 +243,13 @@ bool World::damage_record(FaultKind kind) {
     }
   }
   if (records.empty()) return false;
+  // The damage of other records is only excused.
+  const auto is_protected = [&](const auto& candidate) {
+    const StoredKey key = *key_of_entry(*configuration, candidate.second->key);
+    return detects_damage(configuration->bucket(std::string_view(key.bucket)));
+  };
+  if (std::ranges::any_of(records, is_protected) && choices.below(Decision::kBucket, 4) != 0)
+    std::erase_if(records, std::not_fn(is_protected));
   const auto [placement, found] = records[choices.below(Decision::kKey, records.size())];
   const SimRecord record = *found;
   const StoredKey key = *key_of_entry(*configuration, record.key);
@@ -247,20 +266,18 @@ bool World::damage_record(FaultKind kind) {
   bucket_changes_.excuse();
   disk.tamper(family_of(placement), record.key,
               is_lost ? std::nullopt : std::optional(record.value));
+  // The node's cache may hide the damage.
+  if (choices.chance(Decision::kIsKill, 300'000))
+    crash(victim, SimDiskImage::CrashKind::kKill, "crash");
   return true;
 }
 
-// D24 applies if every request compares two replicas, and the other two are intact and current.
-// An increment builds on the record of its own replica, so counters are not covered.
+// The other two replicas must be intact and current.
 bool World::can_outvote_damage(uint32_t machine, const StoredKey& key,
                                PlacementId placement) const {
-  const Bucket* bucket =
-      sim_operator_->configuration_of(machine)->bucket(std::string_view(key.bucket));
-  if (!bucket) return false;
-  const BucketConfig& config = bucket->config;
-  if (config.replication_n != 3 || config.write_quorum < 2 || config.read_quorum < 2 ||
-      (config.type != BucketType::kLww && config.type != BucketType::kOrswot) ||
-      config.ttl_seconds != 0 || scenario_.workload.sites != 1 || fault_history_.has_stale_member ||
+  if (!detects_damage(
+          sim_operator_->configuration_of(machine)->bucket(std::string_view(key.bucket))) ||
+      scenario_.workload.sites != 1 || fault_history_.has_stale_member ||
       !why_not_quiescent().empty())
     return false;
   const crdt::VnodeClock clock = stored_clocks(node(machine).disk())[placement];
@@ -304,6 +321,21 @@ void World::track_wrong_clocks() {
   }
   if (affected_sites != 0)
     wrong_time_until_us_ = now_us_ + 1'000'000 + 8'000 * owed().max_clock_lead_ms;
+}
+
+// S12: a site with correct clocks does not adopt the time of another, even without a write.
+void World::check_site_times() {
+  if (fault_history_.sites_with_wrong_time == 0) return;
+  for (const uint32_t machine : machines_in_service()) {
+    const uint64_t limit_ms = clock_bounds().high_ms - owed().max_clock_lead_ms +
+                              owed(1u << site_of(machine)).max_clock_lead_ms;
+    for (const Shard& shard : node(machine).shards()) {
+      if (shard.stats(limit_ms).hlc_lead_ms == 0) continue;
+      findings_.record_violation(
+          Property::kTimestampsBounded,
+          machine_name(machine) + " has adopted a time that no clock of its site has had");
+    }
+  }
 }
 
 // The other oracles assume the widest bounds of all sites.
