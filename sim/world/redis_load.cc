@@ -384,13 +384,13 @@ void RedisLoad::begin_audit(FaultHost& host, bool is_corrupt, Findings& findings
       findings);
   contended_keys_.retire_all(findings);
   is_auditing_ = true;
+  is_corrupt_ = is_corrupt;
   std::erase_if(unaudited_shared_keys_, [&](const SharedKey& key) {
     return is_corrupt || is_order_excused_ || damaged_shared_keys_.contains(key);
   });
   for (size_t index = 0; index < tallies_.size(); ++index) {
     const Tally& tally = tallies_[index];
-    if (is_corrupt || tally.is_damaged ||
-        (is_configuration_lost_ && tally.database == kCheckedDatabases) ||
+    if (tally.is_damaged || (is_configuration_lost_ && tally.database == kCheckedDatabases) ||
         (is_order_excused_ && tally.oracle.kind() == RedisTally::Kind::kDrained)) {
       findings.record_excuse(Property::kRedisNoLostWrites);
     } else {
@@ -558,8 +558,12 @@ void RedisLoad::end_connection(Client& client, bool has_crashed, Findings& findi
   } else if (connection.action == Action::kTally || connection.action == Action::kDrain) {
     tallies_[connection.tally].oracle.record(exchange, connection.may_be_lost);
   } else if (connection.action == Action::kAudit) {
-    if (!tallies_[connection.tally].oracle.check(exchange, findings))
+    if (is_corrupt_ &&
+        (!last_reply || std::ranges::count(exchange.replies, '-', &RedisValue::type))) {
+      findings.record_excuse(Property::kRedisNoLostWrites);
+    } else if (!tallies_[connection.tally].oracle.check(exchange, findings)) {
       unaudited_tallies_.push_back(connection.tally);
+    }
   } else if (connection.action == Action::kPrivate &&
              (connection.may_be_lost || is_order_excused_ ||
               !check_private_keys(exchange, max_transaction_members_, client.model, findings))) {

@@ -162,6 +162,7 @@ class RedisLoad {
   std::set<SharedKey> unaudited_shared_keys_;
   std::set<SharedKey> damaged_shared_keys_;
   bool is_auditing_ = false;
+  bool is_corrupt_ = false;  // see begin_audit()
   std::vector<std::string> command_names_;
   ContendedKeys contended_keys_;
   BroadcastOracle broadcasts_;
