@@ -52,7 +52,7 @@ size_t find_option(const RedisCommand& command, std::string_view option) {
 constexpr int kDecimals = 17;
 constexpr absl::int128 kOne = 100'000'000'000'000'000;
 
-std::optional<absl::int128> parse_decimal(std::string text) {
+std::optional<absl::int128> parse_decimal(const std::string& text) {
   const size_t point = std::min(text.find('.'), text.size());
   std::string fraction = text.substr(std::min(point + 1, text.size()));
   if (text.find_first_of("0123456789") == std::string::npos ||
@@ -239,7 +239,7 @@ class Execution {
     const size_t keys = counts ? size_t(number(command[1])) : command.size() - 1;
     std::map<std::string, std::vector<size_t>> holders;  // the indexes of the keys, by member
     for (size_t i = 0; i < keys; ++i) {
-      const RedisValue members = run_part({"SMEMBERS", command[first + i]});
+      RedisValue members = run_part({"SMEMBERS", command[first + i]});
       if (members.type == '-') return members;
       for (const RedisValue& member : members.items) holders[member.text].push_back(i);
     }
@@ -292,7 +292,7 @@ class Execution {
       return run({"SET", command[1], command[3], command[0][0] == 'P' ? "PX" : "EX", command[2]});
     const bool gets = find_option(command, "GET") != 0;
     if (gets && key && key->type != Type::kString) return error("WRONGTYPE");
-    const RedisValue old = gets && key ? bulk(key->text) : RedisValue{};
+    RedisValue old = gets && key ? bulk(key->text) : RedisValue{};
     if (find_option(command, key ? "NX" : "XX")) return old;
     const RedisTime kept = key && find_option(command, "KEEPTTL") ? key->expires_at : kNoExpiry;
     keys_[command[1]] = {Type::kString, command[2], {}, expiry_option(command).value_or(kept)};

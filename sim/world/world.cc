@@ -951,6 +951,21 @@ std::pair<Property, std::string> World::check_settled_cluster() {
   return {Property::kConverged, reason};
 }
 
+bool World::may_have_delayed_requests() const {
+  const uint64_t waits_us =
+      (scenario_.node.write_quorum_timeout_ms + scenario_.node.read_quorum_timeout_ms) * 1000;
+  return !is_single_node() && now_us_ < fault_delays_end_us_ + waits_us;
+}
+
+// Ends the faults of the bootstrap when they are due. Returns whether they were still running.
+bool World::poll_bootstrap_faults() {
+  if (now_us_ < bootstrap_faults_until_us_) return true;
+  if (!faults_->is_running()) return false;
+  faults_->stop(now_us_);
+  phase_since_us_ = now_us_;
+  return true;
+}
+
 void World::advance_phase() {
   const uint64_t elapsed_us = now_us_ - phase_since_us_;
   Property property = Property::kResponseWithinDeadline;
@@ -958,12 +973,7 @@ void World::advance_phase() {
   uint64_t limit_us = kMaxPhaseUs;
   switch (phase_) {
     case Phase::kBootstrap:
-      if (now_us_ < bootstrap_faults_until_us_) return;
-      if (faults_->is_running()) {
-        faults_->stop(now_us_);
-        phase_since_us_ = now_us_;
-        return;
-      }
+      if (poll_bootstrap_faults()) return;
       reason = why_not_quiescent();
       property = Property::kClusterConvergence;
       if (reason.empty()) return enter_phase(Phase::kSetup);
@@ -989,10 +999,7 @@ void World::advance_phase() {
                                     now_us_);
     case Phase::kSettle: {
       limit_us = max_settle_us_;
-      const uint64_t waits_us =
-          (scenario_.node.write_quorum_timeout_ms + scenario_.node.read_quorum_timeout_ms) * 1000;
-      const uint64_t quiet_us = is_single_node() ? 0 : fault_delays_end_us_ + waits_us;
-      if (elapsed_us < scenario_.settle_ms * 1000 || now_us_ < quiet_us) return;
+      if (elapsed_us < scenario_.settle_ms * 1000 || may_have_delayed_requests()) return;
       reason = why_not_done();
       if (!are_clients_done()) break;
       property = Property::kClusterConvergence;

@@ -215,6 +215,8 @@ class World : public ClientHost,
   bool is_single_node() const { return machines_.size() == 1; }
   void change_users();
   void on_user_change_response(uint32_t node, const ClusterChangeReply& reply);
+  bool may_have_delayed_requests() const;
+  bool poll_bootstrap_faults();
   void advance_phase();
   void enter_phase(Phase phase);
   void assign_scripts(std::vector<Call> calls);
