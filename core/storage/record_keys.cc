@@ -156,10 +156,17 @@ bool parse_dot_name(std::string_view name, crdt::Dot* dot) {
   return true;
 }
 
+// A long subkey is hashed, because deleting a row takes as much space as its name. A collision only
+// adds other mutations of the key to a repair.
 std::string entry_dots_prefix(BucketId bucket, std::string_view key, std::string_view subkey) {
+  constexpr size_t kMaxLiteralBytes = 32;
   std::string name = key_begin(bucket, key);
   append_big_endian(name, uint32_t(subkey.size()));
-  name.append(subkey);
+  if (subkey.size() <= kMaxLiteralBytes) return name.append(subkey);
+  Fingerprint hash;
+  hash.add(subkey);
+  append_big_endian(name, hash.digest().first);
+  append_big_endian(name, hash.digest().second);
   return name;
 }
 

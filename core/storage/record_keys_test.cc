@@ -183,6 +183,12 @@ TEST_CASE("an entry's touched prefix covers its own dots and no others") {
   }
 }
 
+TEST_CASE("the index rows of a long subkey are short") {
+  const std::string member(10'000, 'm');
+  CHECK(entry_dots_prefix(1, "k", member).size() < 64);
+  CHECK(entry_dots_prefix(1, "k", member + "a") != entry_dots_prefix(1, "k", member + "b"));
+}
+
 TEST_CASE("due names sort by time first") {
   CHECK(gc_queue_name(Hlc{255}, "z") < gc_queue_name(Hlc{256}, "a"));
   CHECK(gc_queue_name(Hlc{256}, "a") < gc_queue_name(Hlc{256}, "b"));

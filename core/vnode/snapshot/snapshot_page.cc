@@ -110,16 +110,14 @@ absl::Status SnapshotPage::consume_rows(const ReadResult& result) {
   return absl::OkStatus();
 }
 
-// An index row consists of the key, the subkey length, the subkey and the dot.
+// An index row consists of an entry_dots_prefix() and the dot.
 void SnapshotPage::begin_causal_delta(const ReadResult& index_rows) {
   const EntryName first = parsed(rows_[next_].name);
   const std::string key = key_begin(first.bucket, first.key);
   absl::btree_set<std::string_view> touched;
   for (const Record& record : index_rows.records) {
     const std::string_view row = std::string_view(record.key).substr(kTablePrefixBytes);
-    const size_t prefix_bytes = key.size() + sizeof(uint32_t);
-    if (row.size() < prefix_bytes + kDotNameBytes) continue;
-    touched.insert(row.substr(prefix_bytes, row.size() - prefix_bytes - kDotNameBytes));
+    if (row.size() > kDotNameBytes) touched.insert(row.substr(0, row.size() - kDotNameBytes));
   }
   // The summary of a Redis key is never replicated. If the index read was truncated, any entry may
   // have been touched.
@@ -127,7 +125,8 @@ void SnapshotPage::begin_causal_delta(const ReadResult& index_rows) {
   for (size_t i = next_; i < rows_.size() && rows_[i].name.starts_with(key); ++i) {
     const std::string_view subkey = std::string_view(rows_[i].name).substr(key.size());
     if (subkey == crdt::kSummarySubkey || sent_entries_.contains(rows_[i].name)) continue;
-    if (index_rows.more || touched.contains(subkey)) subkeys.emplace_back(subkey);
+    if (index_rows.more || touched.contains(entry_dots_prefix(first.bucket, first.key, subkey)))
+      subkeys.emplace_back(subkey);
   }
   if (subkeys.empty()) return end_key();
   causal_delta_ = CausalDelta::from_entries(bounds_, first.bucket, std::string(first.key), subkeys);
