@@ -235,6 +235,19 @@ TEST_CASE("disk space: a range is reclaimed with far less free space than it occ
   CHECK(device.shrinks_to(kMb));
 }
 
+TEST_CASE("disk space: a compaction leaves room for flushing the memtables") {
+  Device device;
+  device.options.cf_write_buffer_size_mb = 8;
+  device.reopen();
+  device.fill(0, 10'000, kSmall);
+  Batch batch;
+  batch.put(kMetaFamily, "unflushed", std::string(3 * kMb, 'v'));
+  device.commit(std::move(batch));
+  device.capacity = device.used() + 4 * kMb;
+  CHECK_FALSE(device.compact().ok());
+  CHECK(device.least_free > 2 * kMb);
+}
+
 TEST_CASE("disk space: a snapshot keeps its records, which are reclaimed when it is closed") {
   Device device;
   device.fill(0, 3000, kSmall);

@@ -224,7 +224,7 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
   database.env = env_.get();
   database.listeners = {listener,
                         watchdog_.new_progress_listener(),
-                        space_guard_->new_listener(),
+                        space_guard_->new_listener(database.write_buffer_manager),
                         monitor_,
                         sync_monitor_,
                         std::make_shared<WalFailureListener>(has_committed_, on_fatal_error_)};

@@ -41,7 +41,8 @@ class SpaceGuard::CompactionOutputFile : public rocksdb::FSWritableFileOwnerWrap
 
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* debug) override {
-    if (guard_.free_bytes() >= floor_bytes_ + data.size())
+    const uint64_t unflushed_bytes = guard_.memtables_->memory_usage();
+    if (guard_.free_bytes() >= std::max(floor_bytes_, unflushed_bytes) + data.size())
       return target()->Append(data, options, debug);
     // Unlike NoSpace, this status does not stop the database.
     return rocksdb::status_to_io_status(rocksdb::Status::CompactionTooLarge(
@@ -64,7 +65,9 @@ SpaceGuard::SpaceGuard(const std::shared_ptr<rocksdb::FileSystem>& target, std::
                        uint64_t floor_bytes)
     : FileSystemWrapper(target), directory_(std::move(directory)), floor_bytes_(floor_bytes) {}
 
-std::shared_ptr<rocksdb::EventListener> SpaceGuard::new_listener() {
+std::shared_ptr<rocksdb::EventListener> SpaceGuard::new_listener(
+    std::shared_ptr<const rocksdb::WriteBufferManager> memtables) {
+  memtables_ = std::move(memtables);
   return std::make_shared<Listener>(*this);
 }
 

@@ -14,19 +14,22 @@
 
 #include "rocksdb/file_system.h"
 #include "rocksdb/listener.h"
+#include "rocksdb/write_buffer_manager.h"
 
 namespace vordb::io {
 
 class SpaceGuard : public rocksdb::FileSystemWrapper {
  public:
   // The floor is `floor_bytes` or half of the space that is free when a compaction starts,
-  // whichever is lower.
+  // whichever is lower, but at least the size of the memtables, which a flush may write at any
+  // time.
   SpaceGuard(const std::shared_ptr<rocksdb::FileSystem>& target, std::string directory,
              uint64_t floor_bytes);
 
   // Returns a listener that must be registered with the database, because it tells the guard which
   // threads are running compactions. The database must be closed before the guard is destroyed.
-  std::shared_ptr<rocksdb::EventListener> new_listener();
+  std::shared_ptr<rocksdb::EventListener> new_listener(
+      std::shared_ptr<const rocksdb::WriteBufferManager> memtables);
 
   // The free space on the device, or UINT64_MAX if unknown. Thread-safe.
   uint64_t free_bytes() const;
@@ -48,6 +51,7 @@ class SpaceGuard : public rocksdb::FileSystemWrapper {
 
   const std::string directory_;
   const uint64_t floor_bytes_;
+  std::shared_ptr<const rocksdb::WriteBufferManager> memtables_;
   std::atomic<uint64_t> aborted_compactions_{0};
 };
 
