@@ -322,6 +322,19 @@ TEST_CASE("S12: a new node does not adopt the time of a site whose clocks were a
   }
 }
 
+TEST_CASE("S12: a site does not follow a wrong clock in steps that are each within the tolerance") {
+  Sites c("bbaaa");
+  for (const int64_t error_ms : {9'000, 17'000, 25'000}) {
+    c.cut_wan();
+    c.run_for(15'000);
+    for (const size_t node : {0, 1}) c.set_clock_error(node, error_ms);
+    c.run_for(2'000);
+    c.write_keys(0);
+    c.heal();
+  }
+  CHECK(c.shard(2).stats(c.now_ms()).hlc_lead_ms < 13'000);
+}
+
 TEST_CASE("S12: a new site adopts the time of a cluster whose clocks were all ahead") {
   Sites c("a");
   c.set_clock_error(0, 3'600'000);

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "core/env/marks.h"
+#include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
 #include "core/wire/peer_wire.h"
 #include "proto/peer.pb.h"
@@ -91,8 +92,11 @@ bool Component::is_too_far_ahead(NodeNumber from, Hlc sent) const {
   if (contains(vnode.roles.site_peers, from)) return false;
   const Hlc own =
       std::max(vnode.time.at(turn.env.clock.now()), turn.hlc_upper_bound.durable_bound());
-  const uint64_t limit_ms =
-      own.ms() + NodeOptions::hlc_tolerance_ms(turn.options.max_clock_drift_ms);
+  const uint64_t tolerance_ms = NodeOptions::hlc_tolerance_ms(turn.options.max_clock_drift_ms);
+  uint64_t limit_ms = turn.env.clock.wall_ms() + tolerance_ms;
+  // A lead that an adopted timestamp explains must not admit a later one.
+  if (own.ms() > limit_ms + turn.env.knobs.vnode.hlc_bound_lead_ms)
+    limit_ms = own.ms() + tolerance_ms;
   if (sent.ms() <= limit_ms) return false;
   turn.env.mark(Mark::kIgnoreFutureTimestamp);
   const Configuration& configuration = turn.configuration;
