@@ -106,6 +106,7 @@ void CatchUp::record_batch(NodeNumber peer, const pb::Updates& updates) {
 }
 
 void CatchUp::advance() {
+  constexpr uint64_t kMaxUrgentDots = 1000;
   CatchUpState::Session& session = state_.catch_up_.session;
   if (session.phase == Phase::kIdle) return;
   const uint64_t now_us = turn.env.clock.monotonic_us();
@@ -120,9 +121,16 @@ void CatchUp::advance() {
     return stop();
   }
   const uint64_t deadline_us = next_deadline_us(session.source);
+  if (session.phase != Phase::kQueued) return;
+  // Commands may be waiting for a new home, so the rate limit does not delay its last batches.
+  const PeerView* view = source_view(session.source);
+  const bool is_urgent = view && vnode.roles.has_database &&
+                         vnode.roles.home.node == vnode.self.node &&
+                         contains(vnode.roles.site_peers, session.source) &&
+                         view->clock.count_missing(vnode.clock) <= kMaxUrgentDots;
   // A peer serves only a vnode that is announced as activated, that is, ready to accept data (D8).
-  if (session.phase != Phase::kQueued || !vnode.durable.status.is_activated ||
-      !turn.background_limits.catch_up_rate.allows(now_us) ||
+  if (!vnode.durable.status.is_activated ||
+      !(is_urgent || turn.background_limits.catch_up_rate.allows(now_us)) ||
       turn.env.disk.free_space() == FreeSpace::kCritical ||
       !try_acquire_slot(session.source, deadline_us))
     return;
