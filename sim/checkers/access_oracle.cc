@@ -88,6 +88,10 @@ void AccessOracle::on_response(const ClientReply& reply, Findings& findings) con
   };
   const Property denial_property =
       deleted ? Property::kDeletedUserRejected : Property::kNoUnauthorizedAccess;
+  // A node that lags cannot tell whether a newer user exists.
+  if (user_ > configurations_.back()->epoch && reply.kind == ClientReply::Kind::kError &&
+      reply.error.code == ErrorCode::kUnavailable)
+    return;
   findings.record_check(denial_property, !ever);
   // Any other error could reveal whether the bucket exists.
   if (!ever && !rejected) return report(denial_property, "was not rejected as forbidden");

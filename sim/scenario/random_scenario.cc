@@ -182,6 +182,15 @@ class ScenarioDrawer {
     return json_["buckets"].back();
   }
 
+  // In other buckets, a damaged record excuses its key.
+  void add_majority_bucket() {
+    const bool is_set = chance(50);
+    add_bucket(is_set ? BucketType::kOrswot : BucketType::kLww, false)
+        .update({{"replication_n", 3}, {"write_quorum", 2}, {"read_quorum", 2}});
+    json_["operations"].update(
+        {{is_set ? "set_add" : "put", 30}, {is_set ? "set_members" : "get", 100}});
+  }
+
   // With no operation at all, the clients only send pings.
   void draw_operations() {
     const uint64_t percent = pick({0, 30, 30, 60, 60, 60, 90, 90, 100, 100});
@@ -261,7 +270,9 @@ class ScenarioDrawer {
   void draw_faults() {
     Json& faults = json_["faults"] = {{"swarm", false}};
     const bool has_few_kinds = !is_planned_ && chance(45);
-    for (const FaultKind kind : has_few_kinds ? draw_few_kinds() : draw_many_kinds()) {
+    const std::set<FaultKind> kinds = has_few_kinds ? draw_few_kinds() : draw_many_kinds();
+    if (std::ranges::any_of(kinds, damages_record) && min_serving_ >= 2) add_majority_bucket();
+    for (const FaultKind kind : kinds) {
       faults[fault_setting_name(kind)] =
           duration_ms_ /
           (is_lasting(kind) || has_few_kinds ? pick({1, 2, 2, 3, 6}) : pick({2, 3, 6, 12}));

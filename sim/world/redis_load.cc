@@ -515,8 +515,11 @@ void RedisLoad::record_broadcast(FaultHost& host, uint32_t machine, const Broadc
 }
 
 void RedisLoad::record_fallback(FaultHost& host, uint32_t machine, uint64_t key_hash,
-                                uint64_t now_us, Findings& findings) {
-  if (has_only_planned_changes_ && tolerates_restart(0)) {
+                                uint64_t now_us, uint64_t last_down_us, Findings& findings) {
+  // A read that has waited for its quorum falls back shortly before its deadline (H4).
+  const bool has_waited = !tolerates_restart(kCheckedDatabases - 1) &&
+                          now_us < last_down_us + 1000 * scenario_.node.read_quorum_timeout_ms;
+  if (has_only_planned_changes_ && tolerates_restart(0) && !has_waited) {
     findings.record_violation(Property::kRedisNoDisruption,
                               absl::StrCat("n", machine, " executed a command as a fallback"));
   }

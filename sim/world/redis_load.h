@@ -47,7 +47,7 @@ class RedisLoad {
                     const ClientReply& reply, Findings& findings);
   // Records that a node has counted a fallback. `key_hash` is 0 for a listing.
   void record_fallback(FaultHost& host, uint32_t machine, uint64_t key_hash, uint64_t now_us,
-                       Findings& findings);
+                       uint64_t last_down_us, Findings& findings);
   void record_broadcast(FaultHost& host, uint32_t machine, const Broadcast& message,
                         uint64_t now_us, Findings& findings);
   void record_key_loss(const StoredKey& key, KeyLoss loss, Findings& findings);

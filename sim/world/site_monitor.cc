@@ -64,16 +64,19 @@ void SiteMonitor::poll(FaultHost& host, uint64_t now_us, uint64_t load_us, uint6
   findings.record_check(Property::kStableTimeAdvances, must_advance);
   for (const uint32_t machine : host.machines_in_service()) {
     const SimNode& node = host.machine(machine);
+    uint64_t lag_ms = 0;
     for (const Shard& shard : node.shards()) {
       const ShardStats stats = shard.stats(node.time().wall_ms());
       record_lag(machine, shard, stats);
-      if (!must_advance || stats.stable_lag_ms <= max_stable_lag_ms_) continue;
-      findings.record_violation(
-          Property::kStableTimeAdvances,
-          absl::StrCat("the stable time of n", machine, " is ", stats.stable_lag_ms,
-                       " ms in the past, although nothing has failed for ", healthy_us / 1000,
-                       " ms"));
+      lag_ms = std::max(lag_ms, stats.stable_lag_ms);
     }
+    // The first write to an idle vnode reveals its old stable time until the next announcements.
+    if (lag_ms <= max_stable_lag_ms_) last_current_us_[machine] = now_us;
+    if (!must_advance || now_us - last_current_us_[machine] <= max_stable_lag_ms_ * 1000) continue;
+    findings.record_violation(Property::kStableTimeAdvances,
+                              absl::StrCat("the stable time of n", machine, " is ", lag_ms,
+                                           " ms in the past, although nothing has failed for ",
+                                           healthy_us / 1000, " ms"));
   }
 }
 

@@ -65,6 +65,7 @@ class SiteMonitor {
 
   const Scenario& scenario_;
   uint64_t max_stable_lag_ms_ = 0;
+  std::map<uint32_t, uint64_t> last_current_us_;  // by machine: when its lag was within the limit
   uint64_t last_saturated_us_ = 0;
   SiteStats stats_;
 };

@@ -398,7 +398,10 @@ void World::on_operator_response(uint32_t node, ClusterChangeReply&& reply) {
   if (reply.request == kStopRequest) {
     trace_operator(absl::StrCat("handover of ", machine_name(node), ": ",
                                 reply.error ? reply.error->message : "ok"));
-    if (reply.error && reply.error->code != ErrorCode::kNotReady &&
+    // A successor that is still joining may copy from other nodes for longer than the limit (H5).
+    const bool awaits_join =
+        now_us_ >= machines_[node].stopping_since_us + 10'000'000 && !why_not_quiescent().empty();
+    if (reply.error && reply.error->code != ErrorCode::kNotReady && !awaits_join &&
         has_only_planned_changes(scenario_)) {
       findings_.record_violation(Property::kRedisNoDisruption,
                                  absl::StrCat("the handover of ", machine_name(node), " failed"));
@@ -678,6 +681,7 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
 void World::restart(uint32_t machine) {
   if (!machines_[machine].node->is_up() || std::exchange(machines_[machine].is_stopping, true))
     return;
+  machines_[machine].stopping_since_us = now_us_;
   trace_operator(machine_name(machine) + " is stopped for a restart");
   if (!why_not_quiescent().empty() || !node(machine).shards()[0].configuration()->has_database())
     redis_load_.excuse_disruption();
@@ -918,7 +922,7 @@ std::string World::why_not_converged_now() {
   disks.reserve(nodes.size());
   for (const SimNode* node : nodes) disks.push_back(node->disk().records().digest());
   if (disks == convergence_digests_ && !divergence_reason_.empty()) return divergence_reason_;
-  std::set<StoredKey> excused;
+  std::set<StoredKey> excused = unresolved_keys_;
   for (const auto& [key, must_outvote] : damaged_keys_) {
     if (!must_outvote) excused.insert(key);
   }
@@ -1010,8 +1014,11 @@ void World::advance_phase() {
     }
     case Phase::kAudit:
       // A single node cannot recover from corruption.
-      if (are_clients_done())
-        return enter_phase(faults_->was_corrupt_since(now_us_) ? Phase::kDone : Phase::kProbe);
+      if (are_clients_done()) {
+        const bool is_lost = faults_->was_corrupt_since(now_us_) ||
+                             (fault_history_.has_damaged_record && serving_machines().size() == 1);
+        return enter_phase(is_lost ? Phase::kDone : Phase::kProbe);
+      }
       limit_us += audit_network_time_us(scenario_);
       reason = "clients are waiting for responses";
       break;

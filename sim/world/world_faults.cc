@@ -202,6 +202,9 @@ void World::check_expired_values() {
         if (value.value.size() < kLargeValueBytes || value.expires_at_ms == 0 ||
             value.expires_at_ms >= now_ms)
           continue;
+        // A reverted record has lost its row in the queue of the garbage collector.
+        const std::optional<StoredKey> key = key_of_entry(configuration, record->key);
+        if (key && damaged_keys_.contains(*key)) continue;
         machine.expired_values.emplace(record->key, value.hlc);
         if (!is_due || !earlier.contains({record->key, value.hlc})) continue;
         findings_.record_violation(
@@ -255,7 +258,15 @@ bool World::damage_record(FaultKind kind) {
   const StoredKey key = *key_of_entry(*configuration, record.key);
   const bool must_outvote =
       !damaged_keys_.contains(key) && can_outvote_damage(victim, key, placement);
+  // Usually waits until the replicas have caught up.
+  if (!must_outvote && is_protected(std::pair(placement, found)) &&
+      choices.chance(Decision::kInjectFault, 750'000))
+    return false;
   damaged_keys_[key] = must_outvote;
+  const bool is_superseded =
+      configuration->bucket(std::string_view(key.bucket))->config.type == BucketType::kLww &&
+      find_record(disk.records(), family_of(placement), record.key);
+  if (!is_lost && !is_superseded) unresolved_keys_.insert(key);
   fault_history_.has_damaged_record = true;
   disk_oracle_.excuse_summaries();
   trace_fault(kind,
@@ -267,7 +278,7 @@ bool World::damage_record(FaultKind kind) {
   disk.tamper(family_of(placement), record.key,
               is_lost ? std::nullopt : std::optional(record.value));
   // The node's cache may hide the damage.
-  if (choices.chance(Decision::kIsKill, 300'000))
+  if (choices.chance(Decision::kIsKill, 600'000))
     crash(victim, SimDiskImage::CrashKind::kKill, "crash");
   return true;
 }
@@ -440,7 +451,7 @@ void World::on_fallback(uint32_t node, uint64_t key_hash) {
         Property::kFallbacksHaveCause,
         machine_name(node) + " executed a command as a fallback, although its home was healthy");
   }
-  redis_load_.record_fallback(*this, node, key_hash, now_us_, findings_);
+  redis_load_.record_fallback(*this, node, key_hash, now_us_, last_unhealthy_us_, findings_);
 }
 
 }  // namespace vordb::sim

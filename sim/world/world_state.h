@@ -69,7 +69,8 @@ struct WorldState {
     uint32_t failed_boots = 0;                             // consecutive failures to start
     std::pair<uint64_t, uint64_t> inspected_digest{0, 0};  // the disk digest at the last inspection
     std::map<std::string, PeerConnection> connections;
-    bool is_stopping = false;        // a planned shutdown has begun
+    bool is_stopping = false;  // a planned shutdown has begun
+    uint64_t stopping_since_us = 0;
     uint64_t drain_deadline_us = 0;  // set once its handover has ended
     uint64_t excused_groups = 0;     // of a doomed disk: the commits whose loss is excused
     uint64_t wrong_clock_us = 0;     // when its clock was last seen wrong
@@ -110,6 +111,8 @@ struct WorldState {
   FaultHistory fault_history_;
   // The keys with a lost or reverted record, and whether the other replicas must outvote it.
   std::map<StoredKey, bool> damaged_keys_;
+  // Those whose replicas may stay different, because a scrub destroys no write.
+  std::set<StoredKey> unresolved_keys_;
   std::array<uint64_t, kMarkCount> marks_{};
   AvailabilityProbe probe_;
   PermanentFaultInjector permanent_faults_;
