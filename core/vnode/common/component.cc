@@ -114,6 +114,12 @@ bool Component::is_too_far_ahead(NodeNumber from, Hlc sent) const {
 }
 
 bool Component::is_stable_time_blocked() const {
+  constexpr uint64_t kOverdueIntervals = 4;
+  // A peer that seems healthy can block it too, for example if its timestamps are ignored (S12).
+  const uint64_t overdue_ms =
+      vnode.stable_time.global.ms() + kOverdueIntervals * turn.options.sync_interval_ms;
+  if (vnode.stable_time.pending_request() != Hlc{} && overdue_ms < turn.env.clock.wall_ms())
+    return true;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   return std::ranges::any_of(vnode.roles.peers, [&](NodeNumber peer) {
     return !turn.is_available(peer) || vnode.peers.lag_us(peer, now_us) != 0;
