@@ -90,7 +90,7 @@ class ScenarioDrawer {
     node = {{"shards", pick({1, 1, 1, 2, 2, 3, 5})},
             {"ring_size", pick({1, 2, 3, 4, 4, 8, 8, 16})},
             {"column_families", pick({1, 2, 4})}};
-    if (count_ <= 3 && chance(2)) node["ring_size"] = 256;
+    if (count_ <= 3 && chance(1)) node["ring_size"] = 256;
     draw_quorums(node, "default_write_quorum", "default_read_quorum");
     maybe_set(60, node, "cache_bytes", {0, 2'048, 65'536});
     maybe_set(80, node, "sync_interval_ms", {100, 200, 200, 500});
@@ -117,6 +117,7 @@ class ScenarioDrawer {
   // A longer run has fewer requests per second, which keeps its cost about the same.
   void draw_clients() {
     duration_ms_ = pick({3'000, 6'000, 6'000, 12'000, 12'000, 24'000});
+    if (json_["node"]["ring_size"] == 256) duration_ms_ = 3'000;
     json_["duration_ms"] = duration_ms_;
     const uint64_t clients = pick({1, 2, 4, 8});
     const uint64_t requests = pick({10, 100, 500, 500, 2'000});

@@ -462,9 +462,10 @@ void RedisLoad::record_reply(FaultHost& host, Chooser& chooser, uint32_t connect
   connection.has_failed_request |= has_failed;
   --connection.requests_in_flight;
   // A flush fails the commands that overlap it, and a node that has left serves nothing.
-  // Between distant nodes, the changes of users can saturate the configuration log.
+  // Between distant nodes, the changes of users and buckets can saturate the configuration log.
   const Shard& shard = host.machine(connection.node).shards()[0];
-  const bool shares_log = connection.action == Action::kCreate && scenario_.workload.users != 0;
+  const bool shares_log = connection.action == Action::kCreate &&
+                          (scenario_.workload.users != 0 || !scenario_.sites.links.empty());
   if (has_only_planned_changes_ && !shares_log && connection.database < kCheckedDatabases &&
       tolerates_restart(connection.database) && shard.configuration()->is_member(shard.node())) {
     findings.record_check(Property::kRedisNoDisruption, true);

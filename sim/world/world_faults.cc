@@ -176,8 +176,9 @@ void World::track_lasting_faults() {
 
 // D26: whatever has happened to its peers, a node frees the large values that have expired.
 void World::check_expired_values() {
-  const uint64_t patience_us = 3'000 * scenario_.node.ttl_sweep_interval_ms + kFreeingUs +
-                               kFreeingHeartbeats * scenario_.node.heartbeat_us();
+  const uint64_t patience_us =
+      3'000 * (scenario_.node.ttl_sweep_interval_ms + scenario_.node.sync_interval_ms) +
+      kFreeingUs + kFreeingHeartbeats * scenario_.node.heartbeat_us();
   if (now_us_ < expiry_checked_us_ + patience_us || has_random_knobs_) return;
   const uint64_t since_us = std::exchange(expiry_checked_us_, now_us_);
   const bool has_stalled = faults_->stalled_until_us() >= since_us ||
@@ -313,7 +314,7 @@ void World::track_wrong_clocks() {
   const uint64_t since_us =
       earlier_by(now_us_, kClockMemoryHeartbeats * scenario_.node.heartbeat_us());
   std::vector<int> majorities(scenario_.workload.sites);
-  uint32_t affected_sites = 0;
+  uint32_t affected_sites = 0, running_sites = 0;
   for (const uint32_t machine : machines_in_service()) {
     const int64_t error_ms = faults_->has_wrong_clock() ? node(machine).time().error_ms() : 0;
     if (error_ms != 0) machines_[machine].wrong_clock_us = now_us_;
@@ -322,6 +323,8 @@ void World::track_wrong_clocks() {
     const bool is_wrong = machines_[machine].wrong_clock_us >= since_us;
     majorities[site_of(machine)] += is_wrong ? -1 : 1;
     affected_sites |= uint32_t(is_wrong) << site_of(machine);
+    if (node(machine).is_up() && machines_[machine].last_boot_us < since_us)
+      running_sites |= 1u << site_of(machine);
   }
   const bool is_disturbed =
       faults_->had_fault_since(since_us) ||
@@ -330,6 +333,9 @@ void World::track_wrong_clocks() {
     if (is_disturbed || majorities[site] <= 0)
       fault_history_.sites_with_wrong_time |= affected_sites & 1u << site;
   }
+  // A site whose nodes have all restarted has no time of its own, and follows the majority (S12).
+  if (affected_sites != 0 && fault_history_.sites_with_wrong_time != 0)
+    fault_history_.sites_with_wrong_time |= ~running_sites & ((1u << majorities.size()) - 1);
   if (affected_sites != 0)
     wrong_time_until_us_ = now_us_ + 1'000'000 + 8'000 * owed().max_clock_lead_ms;
 }
