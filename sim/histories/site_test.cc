@@ -371,6 +371,16 @@ TEST_CASE("R9: an isolated site removes only the data that it has seen expire") 
   }
 }
 
+TEST_CASE("R9: a new TTL does not revive the expired value of an incremented field") {
+  Sites c("ab");
+  c.create_database();
+  c.cut_wan();
+  for (const char* command : {"HSET h f 3", "EXPIRE h 1"}) c.redis(0, command);
+  c.run_for(2'000);
+  for (const char* command : {"HINCRBY h f 1", "EXPIRE h 100"}) c.redis(0, command);
+  CHECK(c.redis(0, "HGET h f") == "$1\r\n1\r\n");
+}
+
 TEST_CASE("C41: a database is not replaced while a site is away") {
   Sites c("aab");
   c.create_database();

@@ -110,9 +110,11 @@ Hlc KeyWriter::prepare_cutoff(const KeyView& key) {
   const Hlc certain =
       cutoff_time_ ? KeyView::at_stable_time(state(), *cutoff_time_).next_cutoff() : full;
   if (full <= certain) return full;
+  // A field that was incremented in a later instance counts as a member of that one only.
   uint64_t members = 0;
   for (const Summary::Row& row : key.summary().rows) {
-    if (certain <= row.instance && row.instance < full) members += row.members;
+    if (certain <= row.instance && row.instance < full)
+      members += std::max<uint64_t>(row.members, 1);
   }
   if (members != 0 && (!may_purge_ || members > kMaxPurgedMembers)) return full;
   needs_purge_ |= members != 0;
