@@ -73,13 +73,23 @@ std::string RedisTally::next_update(int64_t amount) {
     case Kind::kSet:
       return absl::StrCat("SADD ", key_, " m", number, ";");
     case Kind::kRenewed:
-      if (number == 0) short_ttl_set_ms_ = RedisTime::kNever;
+      if (number == 0) {
+        short_ttl_set_ms_ = RedisTime::kNever;
+        short_ttl_ms_ = 500 * (amount + 4);
+      }
       return absl::StrCat("MULTI;HSET ", key_, " f", number, " 1;PEXPIRE ", key_, " ",
-                          number == 0 ? 500 * (amount + 4) : 1'000'000'000, ";EXEC");
+                          number == 0 ? short_ttl_ms_ : 1'000'000'000, ";EXEC");
     case Kind::kDrained:
       break;
   }
   return absl::StrCat("HINCRBY ", key_, " f", number, " 1;");
+}
+
+bool RedisTally::is_near_expiry(RedisTime now) const {
+  if (!accepts_update(now)) return false;
+  const int64_t age_ms = now.low - short_ttl_set_ms_;
+  return age_ms > short_ttl_ms_ ? update_count_ == 2
+                                : update_count_ == 1 && age_ms > short_ttl_ms_ / 2;
 }
 
 std::string RedisTally::drain() const {

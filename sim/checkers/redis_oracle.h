@@ -55,6 +55,9 @@ class RedisTally {
   const std::string& key() const { return key_; }
   // False while an update could still be ordered before the one with the short TTL.
   bool accepts_update(RedisTime now) const { return now.low > short_ttl_set_ms_; }
+  // Whether the next update of a session would be the last before its short TTL ends, or the first
+  // after that.
+  bool is_near_expiry(RedisTime now) const;
   // These return commands in the form of split_redis_commands(). `amount`, from -3 to 5, is that of
   // a counter, or selects the short TTL.
   std::string next_update(int64_t amount);
@@ -90,6 +93,7 @@ class RedisTally {
   std::set<std::string> drained_members_;
   std::set<std::string> flushed_members_;  // acknowledged before the running flush
   bool has_unobserved_drain_ = false;
+  int64_t short_ttl_ms_ = 0;
   int64_t short_ttl_set_ms_ = -1;  // at the latest
 };
 

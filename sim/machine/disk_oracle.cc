@@ -6,7 +6,6 @@
 #include "core/base/big_endian.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/config/ring.h"
-#include "core/cluster/consensus/config_operations.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
 #include "core/types/redis/data/key_view.h"
@@ -66,8 +65,17 @@ void DiskOracle::on_configuration(uint32_t node, const Configuration& configurat
        ++at) {
     VnodeSummary& vnode = at->second;
     if (configuration.epoch == 0) continue;
-    const bool is_sole_owner =
-        !cluster::has_other_replicas(configuration, at->first.second, vnode.member);
+    const PlacementId id = at->first.second;
+    const auto is_other = [&](NodeNumber owner) {
+      return owner != vnode.member && configuration.is_member(owner);
+    };
+    bool is_sole_owner = true;
+    for (SiteId site = 0; site < SiteId(configuration.sites.size()); ++site) {
+      is_sole_owner &= std::ranges::none_of(configuration.owners(id, site), is_other) &&
+                       std::ranges::none_of(configuration.next_owners(id, site), is_other);
+    }
+    // The draining owners of a partition need not store this placement.
+    vnode.has_preallocated |= is_sole_owner && !configuration.partition(id).draining_owners.empty();
     vnode.has_preallocated |= std::exchange(vnode.is_sole_owner, is_sole_owner) && !is_sole_owner;
   }
 }

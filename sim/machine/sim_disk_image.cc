@@ -506,6 +506,7 @@ void SimDiskImage::tamper(Family family, const std::string& key,
   Batch batch;
   value ? batch.put(family, key, *value) : batch.erase(family, key);
   apply(batch, nullptr);
+  is_tampered_ = true;
 }
 
 // ---- Replacing the contents
@@ -527,7 +528,7 @@ void SimDiskImage::replace(SimRecordStore records, DiskFault fault) {
   VORDB_ASSERT(!is_writing() && queue_.empty() && async_reads_.empty(),
                "disk replaced while operations are pending");
   ++fault_counts_[fault].injected;
-  store_corrupt_ = corruption_detected_ = false;
+  store_corrupt_ = corruption_detected_ = is_tampered_ = false;
   unobserved_faults_.clear();
   const SimRecordStore before = std::exchange(records_, std::move(records));
   for (Family family = 0; family < records_.family_count(); ++family) {

@@ -125,6 +125,8 @@ class SimDiskImage {
   uint64_t last_filled_us() const { return last_filled_us_; }
   // True if the store has detected corruption by itself; the value of Disk::has_corruption().
   bool corruption_detected() const { return corruption_detected_; }
+  // Whether tamper() has changed the current contents.
+  bool is_tampered() const { return is_tampered_; }
   // Makes the next group write fail or, in `buffered` mode, the next group write or sync.
   void fail_next_write() { fail_next_write_ = true; }
   // The next read that needs the device fails.
@@ -229,6 +231,7 @@ class SimDiskImage {
   bool fail_next_write_ = false;
   bool fail_next_read_ = false;
   bool store_corrupt_ = false;
+  bool is_tampered_ = false;
   bool corruption_detected_ = false;      // detected by the store itself
   std::optional<DiskFault> fatal_fault_;  // the failed write that causes the next crash
 

@@ -283,13 +283,18 @@ RedisLoad::Connection RedisLoad::plan_connection(const ChoiceStream& choices, ui
 
 RedisLoad::Connection RedisLoad::plan_tally(const ChoiceStream& choices, size_t database,
                                             bool is_ordering) {
+  // Replicas disagree most about a key around the time at which it expires.
+  const size_t sessions = std::min(2 * kOpenSessions, renewed_tallies_.size());
+  for (const size_t session : std::span(renewed_tallies_).last(sessions)) {
+    if (tallies_[session].oracle.is_near_expiry(clocks_)) return plan_updates(choices, session);
+  }
   const bool is_flushed = database == kCheckedDatabases;
   const size_t kind = choices.below(
       Decision::kOperation, is_flushed ? size_t(RedisTally::Kind::kDrained) : RedisTally::kKinds);
   std::optional<size_t>& open = open_tallies_[database * RedisTally::kKinds + kind];
   const bool is_session = RedisTally::Kind(kind) == RedisTally::Kind::kRenewed;
   if (is_session) {
-    const size_t age = choices.below(Decision::kKey, kOpenSessions * 3 / 2);
+    const size_t age = choices.below(Decision::kKey, 4 * kOpenSessions);
     open.reset();
     if (age < std::min(kOpenSessions, renewed_tallies_.size()))
       open = renewed_tallies_[renewed_tallies_.size() - 1 - age];

@@ -128,7 +128,7 @@ std::vector<uint32_t> SimOperator::members() const {
 bool SimOperator::can_lose(const std::vector<uint32_t>& machines) const {
   return std::ranges::any_of(members(), [&](uint32_t other) {
     return role(other) == MachineRole::kServing && !has_machine(machines, other) &&
-           !has_doomed_disk(other) &&
+           !has_doomed_disk(other) && !host_->machine(other).disk().is_tampered() &&
            configuration_of(other)->member(machines_[other].number)->status == MemberStatus::kUp;
   });
 }

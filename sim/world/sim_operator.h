@@ -110,6 +110,8 @@ class SimOperator {
   // Describes the changes in progress; empty if there are none.
   std::string describe_pending_changes() const;
   const OperatorStats& stats() const { return stats_; }
+  // Whether a serving member with an intact disk would remain without these machines.
+  bool can_lose(const std::vector<uint32_t>& machines) const;
 
  private:
   struct Backup {
@@ -182,8 +184,6 @@ class SimOperator {
   std::vector<uint32_t> with_role(MachineRole role) const;
   // The serving machines whose site has a spare if `needs_spare`, and else more than `min_serving`.
   std::vector<uint32_t> dispensable_machines(bool needs_spare) const;
-  // Whether a serving member with an intact disk would remain without these machines.
-  bool can_lose(const std::vector<uint32_t>& machines) const;
   // The latest configuration on a disk that was not restored; null if there is none.
   const Configuration* latest_configuration() const;
   // The machines whose disks belong to members of that configuration, and were not restored.

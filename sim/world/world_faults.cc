@@ -233,7 +233,8 @@ bool World::damage_record(FaultKind kind) {
   std::optional<SimRecordStore>& old = machines_[victim].old_records;
   const bool is_lost = kind == FaultKind::kLostRecord;
   if (!is_lost && !old) old = disk.copy();
-  if (!configuration) return false;
+  // A node that detects the damage needs an intact member to rebuild from.
+  if (!configuration || (!is_single_node() && !sim_operator_->can_lose({victim}))) return false;
   const auto family_of = [&](PlacementId id) {
     return vnode::data_family(id, disk.records().family_count() - 1);
   };
