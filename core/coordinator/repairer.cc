@@ -1,6 +1,7 @@
 #include "core/coordinator/repairer.h"
 
 #include <bit>
+#include <utility>
 
 #include "core/base/assert.h"
 #include "core/coordinator/reader.h"
@@ -157,6 +158,9 @@ void Repairer::check_push_acks(OpId op) {
   if (quorum.is_checking_removal()) {
     if ((quorum.removal_check->contestants & ~holders) != 0 && !is_majority(holders, quorum.sets))
       return;
+    // The push may have been accepted for a later write, which the responses do not have.
+    if (!quorum.mutation && !std::exchange(quorum.has_repeated_read, true))
+      return Reader(*this).begin_quorum_read(renew_id(op));
     quorum.removal_check->holders = holders;
     quorum.stage = Stage::kReadingQuorum;
     quorum.senders = quorum.entry_holders = 0;

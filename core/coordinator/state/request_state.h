@@ -90,6 +90,7 @@ struct QuorumState {
 
   // ---- reads
   Box<RemovalCheck> removal_check;  // set once the responses have disagreed on a removal
+  bool has_repeated_read = false;   // after a removal check
   OwnerMask outvoted_owners = 0;    // owners whose copy of the key a majority has found corrupt
   OwnerMask tried_owners = 0;       // owners to skip, because they were already tried or failed
   OwnerMask responders = 0;         // the owners that have an item in `responses`
@@ -157,11 +158,11 @@ struct QuorumState {
   uint8_t retry_round = 0;         // the number of retries so far, for exponential backoff
   VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_checking_set_exists,
                needs_read, wants_all_replicas, all_replicas_until_us, may_read_whole_key, home,
-               read, causal_context, mutation, redis_read, removal_check, outvoted_owners,
-               tried_owners, responders, responses, merged_token, error, subkeys, senders,
-               entry_holders, acked_senders, mutator, mutation_holders, was_resent, ignore_acks,
-               write_back_if_no_op, write_back_always, dot, reply, observation, retry_us,
-               retry_round)
+               read, causal_context, mutation, redis_read, removal_check, has_repeated_read,
+               outvoted_owners, tried_owners, responders, responses, merged_token, error, subkeys,
+               senders, entry_holders, acked_senders, mutator, mutation_holders, was_resent,
+               ignore_acks, write_back_if_no_op, write_back_always, dot, reply, observation,
+               retry_us, retry_round)
 };
 
 // The state of a key listing (key_lister.h). Each partition is a separate operation (ListingPart).
