@@ -65,15 +65,25 @@ void ClockCheck::record_before_joining(const pb::PeerMessage& message, const Con
   const pb::JoinReply& reply = message.cluster_message().join_reply();
   for (const pb::MemberRecord& member : reply.configuration().members()) {
     if (member.node() == message.from_node() && reply.wall_ms() != 0)
-      monitor_.record(member.node_id(), {reply.wall_ms()}, ctx.env.clock.now());
+      monitor_.record(
+          member.node_id(),
+          {.wall_ms = reply.wall_ms(), .is_remote = member.site() != ctx.options().site},
+          ctx.env.clock.now());
   }
 }
 
 void ClockCheck::update(Context& ctx) {
   using State = ClockMonitor::State;
+  // A starting node takes its first time from its own site, whichever site responds first (S12).
+  const auto is_local = [&](const Member& m) { return m.site == ctx.options().site; };
+  const bool awaits_site =
+      !monitor_.has_time() && std::ranges::any_of(ctx.config().members, [&](const Member& m) {
+        return ctx.node.is_peer(m) && is_local(m) &&
+               ctx.liveness.detector().peer_health().is_available(m.node);
+      });
   std::vector<std::string_view> peers;
   for (const Member& m : ctx.config().members) {
-    if (ctx.node.is_peer(m)) peers.push_back(m.node_id);
+    if (ctx.node.is_peer(m) && (!awaits_site || is_local(m))) peers.push_back(m.node_id);
   }
   const Instant now = ctx.env.clock.now();
   const uint64_t drift_ms = ctx.options().max_clock_drift_ms;

@@ -82,6 +82,8 @@ class ClockMonitor {
   // state(), cluster_offset_ms() or verdict() has changed.
   bool update(std::span<const std::string_view> peers, uint64_t max_drift_ms, const Instant& now);
   State state() const { return state_; }
+  // Whether the clock has been compared with a peer since the start or the join, or has no peers.
+  bool has_time() const { return previous_offset_ms_.has_value(); }
   // The cluster time minus the local monotonic time; nullopt in a cluster of one node. While
   // kAwaitingPeer, the cluster time follows the local wall clock.
   std::optional<int64_t> cluster_offset_ms() const { return cluster_offset_ms_; }
