@@ -109,6 +109,7 @@ void Workload::pick_operation_and_args(Call& call, const ChoiceStream& choices) 
       const BucketConfig& config = plan.config;
       if (plan_.expires_at_per_million != 0 && config.ttl_seconds != 0 &&
           config.write_quorum + config.read_quorum > config.replication_n &&
+          (plan_.sites == 1 || plan.site) &&
           choices.chance(Decision::kHasExpiry, plan_.expires_at_per_million))
         call.lifetime_ms = choices.between(Decision::kExpiry, 1, config.ttl_seconds * 1250);
     }

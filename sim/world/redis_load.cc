@@ -8,6 +8,7 @@
 #include "absl/strings/str_replace.h"
 #include "core/api/redis_database.h"
 #include "core/cluster/config/ring.h"
+#include "core/coordinator/load/admission.h"
 #include "core/env/knobs.h"
 #include "core/types/redis/data/key_layout.h"
 
@@ -49,20 +50,26 @@ std::vector<RedisCommand> large_set_commands(const ChoiceStream& choices, const 
 }
 
 // A generated script catches all errors, so it fails only at its time limit, and without effect.
-// In a transaction on several keys, the other commands still run.
+// RENAME consists of scripts. In a transaction on several keys, the other commands still run.
 void excuse_slow_scripts(RedisExchange& exchange) {
-  const auto is_script = [](const RedisCommand& command) { return command[0].starts_with("EVAL"); };
+  const auto is_script = [](const RedisCommand& command) {
+    return command[0].starts_with("EVAL") || command[0].starts_with("RENAME");
+  };
+  const auto has_timed_out = [&](const RedisCommand& command, const RedisValue& reply) {
+    return is_script(command) && reply.is_error("ERR") && reply.text != "ERR no such key";
+  };
   if (exchange.has_run_unobserved && std::ranges::any_of(exchange.commands, is_script))
     exchange.has_run_unobserved = false;
   size_t multi = 0;
   for (size_t i = 0; i < exchange.replies.size(); ++i) {
     RedisValue& reply = exchange.replies[i];
     if (exchange.commands[i][0] == "MULTI") multi = i;
-    if (is_script(exchange.commands[i]) && reply.is_error("ERR")) reply.text = "NOREPLICAS";
+    if (has_timed_out(exchange.commands[i], reply)) reply.text = "NOREPLICAS";
     for (size_t queued = multi + 1; exchange.commands[i][0] == "EXEC" && queued < i; ++queued) {
       if (!is_script(exchange.commands[queued])) continue;
       if (reply.is_error("EXECABORT")) reply.text = "NOREPLICAS";
-      if (!reply.items.empty() && reply.items[queued - multi - 1].is_error("ERR"))
+      if (!reply.items.empty() &&
+          has_timed_out(exchange.commands[queued], reply.items[queued - multi - 1]))
         reply = {'-', "UNCERTAIN"};
     }
   }
@@ -95,8 +102,7 @@ BucketConfig RedisLoad::config_of(size_t database) const {
           std::min(level.read_quorum, limit)};
 }
 
-bool RedisLoad::tolerates_restart(size_t database) const {
-  const BucketConfig config = config_of(database);
+bool RedisLoad::tolerates_restart(const BucketConfig& config) const {
   return std::max(config.write_quorum, config.read_quorum) <
          std::min<uint32_t>(config.replication_n, scenario_.nodes.min_serving);
 }
@@ -472,9 +478,17 @@ void RedisLoad::record_reply(FaultHost& host, Chooser& chooser, uint32_t connect
   const bool shares_log = connection.action == Action::kCreate &&
                           (scenario_.workload.users != 0 || !scenario_.sites.links.empty());
   if (has_only_planned_changes_ && !shares_log && connection.database < kCheckedDatabases &&
-      tolerates_restart(connection.database) && shard.configuration()->is_member(shard.node())) {
+      tolerates_restart(config_of(connection.database)) &&
+      shard.configuration()->is_member(shard.node())) {
     findings.record_check(Property::kRedisNoDisruption, true);
-    if (has_failed && reply.error.code == ErrorCode::kUnavailable) {
+    // Requests that wait for all owners can take up the node's limit on requests in flight.
+    const bool is_crowded_out =
+        reply.error.message == coordinator::kOverloadedMessage &&
+        (!tolerates_restart(config_of(kStrictDatabase)) ||
+         std::ranges::any_of(scenario_.workload.buckets, [&](const WorkloadBucket& bucket) {
+           return !tolerates_restart(bucket.config);
+         }));
+    if (has_failed && reply.error.code == ErrorCode::kUnavailable && !is_crowded_out) {
       findings.record_violation(
           Property::kRedisNoDisruption,
           absl::StrCat("a request through n", connection.node, " failed: ", reply.error.message));
@@ -523,9 +537,9 @@ void RedisLoad::record_broadcast(FaultHost& host, uint32_t machine, const Broadc
 void RedisLoad::record_fallback(FaultHost& host, uint32_t machine, uint64_t key_hash,
                                 uint64_t now_us, uint64_t last_down_us, Findings& findings) {
   // A read that has waited for its quorum falls back shortly before its deadline (H4).
-  const bool has_waited = !tolerates_restart(kCheckedDatabases - 1) &&
+  const bool has_waited = !tolerates_restart(config_of(kStrictDatabase)) &&
                           now_us < last_down_us + 1000 * scenario_.node.read_quorum_timeout_ms;
-  if (has_only_planned_changes_ && tolerates_restart(0) && !has_waited) {
+  if (has_only_planned_changes_ && tolerates_restart(config_of(0)) && !has_waited) {
     findings.record_violation(Property::kRedisNoDisruption,
                               absl::StrCat("n", machine, " executed a command as a fallback"));
   }

@@ -118,7 +118,7 @@ class RedisLoad {
 
   BucketConfig config_of(size_t database) const;
   // Whether the quorums of the database can be reached while one node restarts.
-  bool tolerates_restart(size_t database) const;
+  bool tolerates_restart(const BucketConfig& config) const;
   // Whether the machine is in RedisPlan::site. Commands are ordered only within a site (S2).
   bool is_ordering(uint32_t machine) const {
     return machine % scenario_.workload.sites == scenario_.redis.site;

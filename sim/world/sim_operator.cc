@@ -374,13 +374,17 @@ bool SimOperator::begin_corruption() {
   if (has_doomed_disk(machine) || !can_lose({machine})) return false;
   const bool detected = choice_stream(kind).chance(Decision::kIsCorruptionDetectable, 800'000);
   if (!host_->machine(machine).disk().inject_corruption(detected, kMetaFamily + 1)) return false;
+  host_->trace_operator("data of " + machine_name(machine) + " is corrupted" +
+                        (detected ? "" : " silently"));
+  await_rebuild(machine);
+  return true;
+}
+
+void SimOperator::await_rebuild(uint32_t machine) {
   has_lost_disk_ = true;
   host_->set_disk_corrupt(machine, true);
   host_->record_disk_loss({machine});
-  host_->trace_operator("data of " + machine_name(machine) + " is corrupted" +
-                        (detected ? "" : " silently"));
-  add_job(kind, machine);
-  return true;
+  add_job(FaultKind::kBitRot, machine);
 }
 
 // When one or two machines move, they find the others at the addresses in the configuration. When
@@ -559,7 +563,10 @@ bool SimOperator::is_done(const Job& job) const {
   if (removes_site(job.kind))
     return latest->site_members(latest->site_named(subject.options().site)).empty();
   if (has_member_named(*latest, subject.options().node_id)) return false;
-  // A leaving machine may have yet to join.
+  // A leaving machine may have yet to join, or may have been removed before it served.
+  if (job.kind == FaultKind::kLeave && subject.is_up() && subject.shards()[0].node() != 0 &&
+      !subject.shards()[0].configuration()->is_member(subject.shards()[0].node()))
+    return true;
   const Configuration* own = configuration_of(job.target_machine);
   return job.kind != FaultKind::kLeave ||
          (own && (!own->is_member(machines_[job.target_machine].number) ||
@@ -661,6 +668,13 @@ void SimOperator::send(Job& job, ClusterChange change) {
 }
 
 void SimOperator::poll() {
+  // A lost or reverted record may contradict an index, which the node treats as bit rot.
+  for (const uint32_t machine : members()) {
+    const SimNode& node = host_->machine(machine);
+    if (node.disk().is_tampered() && node.is_up() && !has_doomed_disk(machine) &&
+        members().size() > 1 && has_detected_corruption(node))
+      await_rebuild(machine);
+  }
   const std::vector<uint32_t> serving = machines_in_service();
   for (const uint32_t machine : serving) observe(machine);
   const bool is_quiet =

@@ -151,6 +151,7 @@ class SimOperator {
   bool begin_wipe();
   bool begin_restore();
   bool begin_corruption();
+  void await_rebuild(uint32_t machine);
   bool begin_address_change(FaultKind kind);
   bool begin_clone();
   void add_job(FaultKind kind, uint32_t machine);

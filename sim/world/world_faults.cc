@@ -410,7 +410,14 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
                      std::ranges::any_of(machines_, [&](const Machine& machine) {
                        return machine.node->disk().last_filled_us() >= affected_us;
                      });
-  causes.corruption = faults_->was_corrupt_since(since_us);
+  // A missing record can make a node treat its whole partition as corrupt.
+  causes.corruption = faults_->was_corrupt_since(since_us) ||
+                      std::ranges::any_of(machines_, [](const Machine& machine) {
+                        return machine.node->disk().is_tampered() && machine.node->is_up() &&
+                               std::ranges::any_of(machine.node->shards(), [](const Shard& shard) {
+                                 return shard.stats(0).corrupt_vnodes != 0;
+                               });
+                      });
   causes.clock_step = clock_steps() > 0;
   causes.stall = faults_->had_long_stall_since(earlier_by(since_us, kStallLagUs));
   causes.overload = was_overloaded_since(since_us);
