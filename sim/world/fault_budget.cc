@@ -40,6 +40,12 @@ struct StoredReplica {
     const auto found = entries.find(name);
     return found == entries.end() ? kAbsent : found->second;
   }
+  // The entries of a snapshot arrive before its clock.
+  bool is_partial_copy() const {
+    return std::ranges::any_of(entries, [&](const auto& row) {
+      return !row.second.live.empty() && !clock.contains(row.second.live.back().dot);
+    });
+  }
   bool has_seen(std::string_view name, const crdt::Dot& dot) const {
     return clock.contains(dot) || entry(name).context.covers(dot) || entry(name).find(dot);
   }
@@ -124,11 +130,12 @@ std::vector<StoredKey> find_lost_keys(const SimDiskImage& lost, const Configurat
     for (size_t i = 0; i < survivors.size(); ++i) {
       if (clocks[i].contains(id)) others.emplace_back(*survivors[i], id, clocks[i].at(id));
     }
-    if (std::ranges::any_of(others, [&, &clock = clock](const StoredReplica& other) {
-          return other.clock.covers(clock);
+    const StoredReplica replica(lost, id, clock);
+    if (!replica.is_partial_copy() && std::ranges::any_of(others, [&](const StoredReplica& other) {
+          return other.clock.covers(replica.clock);
         }))
       continue;
-    for (const std::string_view entry : find_lost_entries({lost, id, clock}, others)) {
+    for (const std::string_view entry : find_lost_entries(replica, others)) {
       vnode::EntryName name;
       vnode::parse_entry_name(entry, &name);
       if (const Bucket* bucket = configuration.bucket(name.bucket))

@@ -220,6 +220,7 @@ bool PermanentFaultInjector::must_succeed(const Call& call, const Configuration&
   const NodeNumber idempotency_owner = configuration.idempotency_owner(placement, site);
   if (!call.request_token.empty() && !has_healthy_quorum({&idempotency_owner, 1}, 1, sent_at_us))
     return false;
+  if (std::max(call.w, call.r) > owners.size()) return false;
   // A context may cover a write that only a faulty replica has.
   if (!call.context.empty()) {
     return !configuration.has_several_sites() &&

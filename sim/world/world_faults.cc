@@ -265,9 +265,13 @@ bool World::damage_record(FaultKind kind) {
       choices.chance(Decision::kInjectFault, 750'000))
     return false;
   damaged_keys_[key] = must_outvote;
+  // Only a later value of a register proves that the reverted one is obsolete.
+  const SimRecord* current = find_record(disk.records(), family_of(placement), record.key);
+  crdt::Entry entry;
   const bool is_superseded =
       configuration->bucket(std::string_view(key.bucket))->config.type == BucketType::kLww &&
-      find_record(disk.records(), family_of(placement), record.key);
+      current && decode_entry(current->key, current->value, &entry).ok() && !entry.live.empty() &&
+      !entry.live.back().payload.is_tombstone;
   if (!is_lost && !is_superseded) unresolved_keys_.insert(key);
   fault_history_.has_damaged_record = true;
   disk_oracle_.excuse_summaries();
