@@ -178,6 +178,7 @@ void Paxos::on_promise(const pb::Promise& promise, NodeNumber from, PaxosEffects
   if (!is_majority(proposal_.responders.size(), acceptors_.size())) return;
   if (!proposal_.value) proposal_.value = proposal_.own_value;
   proposal_.phase = Phase::kAccepting;
+  proposal_.timeout_us *= 2;  // each phase takes a round trip
   proposal_.responders.clear();
   send(effects);
 }
