@@ -22,7 +22,8 @@ pb::PeerMessage with_header(pb::ClusterMessage body, const LocalNode& sender) {
 
 Timeouts Context::timeouts() const {
   const MembershipKnobs& knobs = env.knobs.membership;
-  const uint64_t heartbeat_us = options().heartbeat_us();
+  // At most one heartbeat is sent per tick.
+  const uint64_t heartbeat_us = std::max(options().heartbeat_us(), kTickMs * 1000);
   const uint64_t silence_us = knobs.max_missed_heartbeats * heartbeat_us;
   return {heartbeat_us, silence_us, silence_us + knobs.start_wait_intervals * heartbeat_us,
           options().pause_us()};
