@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "core/coordinator/load/admission.h"
 #include "sim/checkers/call.h"
 
 namespace vordb::sim {
@@ -88,9 +89,10 @@ void AccessOracle::on_response(const ClientReply& reply, Findings& findings) con
   };
   const Property denial_property =
       deleted ? Property::kDeletedUserRejected : Property::kNoUnauthorizedAccess;
-  // A node that lags cannot tell whether a newer user exists.
-  if (user_ > configurations_.back()->epoch && reply.kind == ClientReply::Kind::kError &&
-      reply.error.code == ErrorCode::kUnavailable)
+  // A node that lags cannot tell whether a newer user exists. Load is shed before any check.
+  if (reply.kind == ClientReply::Kind::kError && reply.error.code == ErrorCode::kUnavailable &&
+      (user_ > configurations_.back()->epoch ||
+       reply.error.message == coordinator::kOverloadedMessage))
     return;
   findings.record_check(denial_property, !ever);
   // Any other error could reveal whether the bucket exists.

@@ -101,7 +101,8 @@ absl::Status check_bucket(const Scenario& scenario, size_t index) {
                         "must be false for default buckets and buckets with a TTL");
   if (std::max(config.write_quorum, config.read_quorum) > config.replication_n)
     return bucket_error("write_quorum",
-                        "write_quorum and read_quorum must be at most replication_n");
+                        "write_quorum and read_quorum, also those of a consistency level, must be "
+                        "at most replication_n");
   if (const absl::Status valid = check_bucket_config(config); !valid.ok())
     return bucket_error("name", std::string(valid.message()));
   for (size_t other = 0; other < index; ++other) {
@@ -156,6 +157,19 @@ absl::Status check_open_loop(const Scenario& scenario) {
     return setting_error("/open_loop/triggers", "is empty: list pause, spike or outage");
   if (scenario.nodes.count < 3)
     return setting_error("/open_loop/rate", "needs replicas: set /nodes/count to at least 3");
+  if (scenario.node.sync_interval_ms > 1000)
+    return setting_error(
+        "/node/sync_interval_ms",
+        "must be at most 1000 with an open-loop load, whose logs must shrink within seconds");
+  // Goodput is measured in whole seconds.
+  const uint64_t min_duration_ms =
+      OpenLoopPlan::kWarmUpMs + plan.trigger_ms + plan.recovery_ms + 2000;
+  if (scenario.duration_ms < min_duration_ms)
+    return setting_error(
+        "/duration_ms",
+        absl::StrCat("ends before the recovery from overload is checked: raise it to ",
+                     min_duration_ms,
+                     ", or lower /open_loop/trigger_ms or /open_loop/recovery_ms"));
   const auto& periods = scenario.faults.every_ms;
   if (scenario.permanent_faults_ms > 0 || scenario.faults.targeted_crash_per_million > 0 ||
       std::any_of(periods.begin(), periods.end(), [](uint64_t period) { return period > 0; }))
@@ -188,6 +202,16 @@ absl::Status check_size(const Scenario& scenario) {
         absl::StrCat(
             "must hold at most ", kMaxStoredBytes,
             " bytes: nodes x keys x max_value_bytes, or nodes x keys x elements x 100 for sets"));
+  const uint64_t min_capacity = std::max<uint64_t>(100'000, 16 * longest);
+  if (scenario.disk_capacity_bytes != 0 && scenario.disk_capacity_bytes < min_capacity)
+    return setting_error("/node/disk_capacity_bytes",
+                         absl::StrCat("leaves no reserve for the node's metadata and the largest "
+                                      "value: set it to 0, or to at least ",
+                                      min_capacity));
+  if (longest * scenario.cost.byte_ns > 20'000'000)
+    return setting_error(
+        "/cost/byte_ns",
+        "makes one value take over 20 ms, which saturates the CPU: lower it, or max_value_bytes");
   if (longest * scenario.workload.clients > kMaxStoredBytes)
     return setting_error(
         "/clients/count",

@@ -92,6 +92,8 @@ void read_clients(const Json& json, WorkloadPlan& workload) {
   read_number(json, "users", workload.users);
   read_number(json, "malicious_clients", workload.malicious_clients);
   read_number(json, "timeout_ms", workload.timeout_ms);
+  // A request's timeout begins after those of the abandoned requests before it on the same key.
+  if (workload.disconnect_per_million > 200'000) workload.response_deadline_ms *= 8;
   read_number(json, "response_deadline_ms", workload.response_deadline_ms);
 }
 

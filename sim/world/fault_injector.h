@@ -119,8 +119,9 @@ class FaultInjector {
   // The end of the latest pause or disk stall. Responses may be delayed until then.
   uint64_t stalled_until_us() const { return stalled_until_us_; }
   // True if a stall long enough to cause timeouts was in progress at or after this time.
-  bool had_long_stall_since(uint64_t time_us) const {
-    return stalled_until_us_ >= time_us && stalled_until_us_ - stalled_from_us_ >= kLongStallUs;
+  bool had_long_stall_since(uint64_t time_us, uint64_t timeout_us) const {
+    return stalled_until_us_ >= time_us &&
+           stalled_until_us_ - stalled_from_us_ >= std::min(kLongStallUs, timeout_us / 2);
   }
   // True if a network fault, pause or disk stall was active at or after this time.
   bool had_fault_since(uint64_t time_us) const {

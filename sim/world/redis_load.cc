@@ -387,12 +387,14 @@ std::optional<RedisModel> RedisLoad::state_of(const RedisExchange& snapshot) con
 }
 
 void RedisLoad::begin_audit(FaultHost& host, bool is_corrupt, Findings& findings) {
-  broadcasts_.check_at_end(
-      [&](const BroadcastOracle::Process& process) {
-        const SimNode& node = host.machine(process.machine);
-        return node.is_up() && process_of(node) == process && node.shards()[0].is_ready();
-      },
-      findings);
+  // Messages may still wait in the queue of a link.
+  if (!host.links().is_wan_congested())
+    broadcasts_.check_at_end(
+        [&](const BroadcastOracle::Process& process) {
+          const SimNode& node = host.machine(process.machine);
+          return node.is_up() && process_of(node) == process && node.shards()[0].is_ready();
+        },
+        findings);
   contended_keys_.retire_all(findings);
   is_auditing_ = true;
   is_corrupt_ = is_corrupt;

@@ -423,7 +423,9 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
                                });
                       });
   causes.clock_step = clock_steps() > 0;
-  causes.stall = faults_->had_long_stall_since(earlier_by(since_us, kStallLagUs));
+  causes.stall = faults_->had_long_stall_since(
+      earlier_by(since_us, kStallLagUs), 1000 * std::min(scenario_.node.read_quorum_timeout_ms,
+                                                         scenario_.node.write_quorum_timeout_ms));
   causes.overload = was_overloaded_since(since_us);
   if (is_single_node()) return causes;
   // A node with a stalled disk or a wrong clock passes its requests to other replicas.

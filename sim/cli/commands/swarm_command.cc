@@ -171,7 +171,9 @@ void report_failures(const SwarmArguments& arguments, const SwarmJob& job, Swarm
     }
     if (!arguments.json)
       std::cout << format_failure(failure, report.swarm.runs, report.replay_command(failure))
-                << (report.arguments.is_random ? "scenario:\n" + format_scenario(scenario) : "")
+                << (report.arguments.is_random
+                        ? "scenario before shrinking:\n" + format_scenario(scenario)
+                        : "")
                 << std::flush;
   }
 }
