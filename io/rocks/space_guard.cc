@@ -12,8 +12,8 @@
 namespace vordb::io {
 namespace {
 
-// Set while this thread runs a compaction.
-thread_local std::optional<uint64_t> compaction_floor_bytes;
+// While this thread runs a compaction: the free space at its start.
+thread_local std::optional<uint64_t> initial_free_bytes;
 
 }  // namespace
 
@@ -22,10 +22,10 @@ class SpaceGuard::Listener : public rocksdb::EventListener {
   explicit Listener(SpaceGuard& guard) : guard_(guard) {}
 
   void OnSubcompactionBegin(const rocksdb::SubcompactionJobInfo&) override {
-    compaction_floor_bytes = std::min(guard_.floor_bytes_, guard_.free_bytes() / 2);
+    initial_free_bytes = guard_.free_bytes();
   }
   void OnSubcompactionCompleted(const rocksdb::SubcompactionJobInfo& job) override {
-    compaction_floor_bytes.reset();
+    initial_free_bytes.reset();
     if (job.status.IsCompactionTooLarge()) ++guard_.aborted_compactions_;
   }
 
@@ -36,13 +36,18 @@ class SpaceGuard::Listener : public rocksdb::EventListener {
 class SpaceGuard::CompactionOutputFile : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   CompactionOutputFile(std::unique_ptr<FSWritableFile> file, const SpaceGuard& guard,
-                       uint64_t floor_bytes)
-      : FSWritableFileOwnerWrapper(std::move(file)), guard_(guard), floor_bytes_(floor_bytes) {}
+                       uint64_t free_bytes)
+      : FSWritableFileOwnerWrapper(std::move(file)),
+        guard_(guard),
+        initial_free_bytes_(free_bytes) {}
 
   rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
                            rocksdb::IODebugContext* debug) override {
-    const uint64_t unflushed_bytes = guard_.memtables_->memory_usage();
-    if (guard_.free_bytes() >= std::max(floor_bytes_, unflushed_bytes) + data.size())
+    // Memory usage overstates a nearly empty memtable, so some space is always granted.
+    const uint64_t floor_bytes = std::max(
+        std::min(guard_.floor_bytes_, initial_free_bytes_ / 2),
+        std::min<uint64_t>(guard_.memtables_->memory_usage(), initial_free_bytes_ / 4 * 3));
+    if (guard_.free_bytes() >= floor_bytes + data.size())
       return target()->Append(data, options, debug);
     // Unlike NoSpace, this status does not stop the database.
     return rocksdb::status_to_io_status(rocksdb::Status::CompactionTooLarge(
@@ -58,7 +63,7 @@ class SpaceGuard::CompactionOutputFile : public rocksdb::FSWritableFileOwnerWrap
 
  private:
   const SpaceGuard& guard_;
-  const uint64_t floor_bytes_;
+  const uint64_t initial_free_bytes_;
 };
 
 SpaceGuard::SpaceGuard(const std::shared_ptr<rocksdb::FileSystem>& target, std::string directory,
@@ -81,9 +86,8 @@ rocksdb::IOStatus SpaceGuard::NewWritableFile(const std::string& path,
                                               std::unique_ptr<rocksdb::FSWritableFile>* file,
                                               rocksdb::IODebugContext* debug) {
   rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
-  if (status.ok() && compaction_floor_bytes)
-    *file =
-        std::make_unique<CompactionOutputFile>(std::move(*file), *this, *compaction_floor_bytes);
+  if (status.ok() && initial_free_bytes)
+    *file = std::make_unique<CompactionOutputFile>(std::move(*file), *this, *initial_free_bytes);
   return status;
 }
 

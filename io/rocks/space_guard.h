@@ -21,8 +21,7 @@ namespace vordb::io {
 class SpaceGuard : public rocksdb::FileSystemWrapper {
  public:
   // The floor is `floor_bytes` or half of the space that is free when a compaction starts,
-  // whichever is lower, but at least the size of the memtables, which a flush may write at any
-  // time.
+  // whichever is lower. Up to three quarters of that space are kept for flushing the memtables.
   SpaceGuard(const std::shared_ptr<rocksdb::FileSystem>& target, std::string directory,
              uint64_t floor_bytes);
 
