@@ -310,6 +310,15 @@ TEST_CASE("coordinator: a merged page ends where the shortest response ends") {
   const KeyPush push = harness.take<KeyPush>(2);
   CHECK(push.subkeys == std::vector<std::string>{crdt::element_subkey("c")});
   harness.deliver(harness.ack(push.op, 1, 2));
+  REQUIRE_FALSE(harness.has_reply(client));  // the read is repeated (D24)
+  for (const NodeNumber node : {1, 2}) {
+    KeyReadReply again = harness.read_reply(
+        harness.take<KeyRead>(node), node,
+        Harness::set_state({{"a", kDot1}, {node == 1 ? "c" : "d", kDot1}}), {kDot1});
+    again.more = true;
+    harness.deliver(again);
+  }
+  harness.deliver(harness.ack(harness.take<KeyPush>(2).op, 1, 2));
   CHECK(harness.reply(client).items == std::vector<std::string>{"a"});
   CHECK(harness.reply(client).next == "c");
 }
