@@ -153,8 +153,11 @@ void GarbageCollector::end_scan(ScanTask::Kind kind) {
 
 void GarbageCollector::process_page(const ScanTask& task, const ReadResult& result) {
   check_corruption(result.status);
-  if (!result.status.ok()) vnode.unstripped_entries.record_failure();
-  if (!result.status.ok() || vnode.is_erased()) return end_scan(task.kind);
+  const bool has_failed =
+      !result.status.ok() || (task.kind == ScanTask::Kind::kUnstripped &&
+                              turn.env.disk.free_space() == FreeSpace::kCritical);
+  if (has_failed) vnode.unstripped_entries.record_failure();
+  if (has_failed || vnode.is_erased()) return end_scan(task.kind);
   state_.cursors_.advance(task.kind, result);
   switch (task.kind) {
     case ScanTask::Kind::kDue:
@@ -245,7 +248,10 @@ void GarbageCollector::begin_strips() {
   if (vnode.unstripped_entries.empty() || vnode.unstripped_entries.is_stripping() ||
       vnode.is_corrupt() || vnode.is_erased())
     return;
-  if (turn.env.buggify(VnodeFaultPoint::kDelayContextStrip)) return;
+  // A strip rewrites its entry, and frees almost nothing.
+  if (turn.env.buggify(VnodeFaultPoint::kDelayContextStrip) ||
+      turn.env.disk.free_space() == FreeSpace::kCritical)
+    return;
   const uint64_t limit =
       turn.env.buggify(VnodeFaultPoint::kStripSingleEntry) ? 1 : turn.env.knobs.vnode.max_strips;
   // Entries that did not fit into the index in memory were spilled, and only a scan finds them.
