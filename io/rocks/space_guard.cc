@@ -5,7 +5,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
+#include <thread>
 #include <tuple>
 #include <utility>
 
@@ -66,6 +68,33 @@ class SpaceGuard::CompactionOutputFile : public rocksdb::FSWritableFileOwnerWrap
   const uint64_t initial_free_bytes_;
 };
 
+// With long keys, a table can be several times as large as its memtable. A compaction that has
+// taken the space aborts at its next write, so the flush waits until that output is deleted.
+class SpaceGuard::FlushOutputFile : public rocksdb::FSWritableFileOwnerWrapper {
+ public:
+  FlushOutputFile(std::unique_ptr<FSWritableFile> file, const SpaceGuard& guard)
+      : FSWritableFileOwnerWrapper(std::move(file)), guard_(guard) {}
+
+  rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
+                           rocksdb::IODebugContext* debug) override {
+    // The rest is left to the write-ahead log.
+    const uint64_t needed_bytes = data.size() + guard_.floor_bytes_ / 4;
+    for (; remaining_waits_ > 0 && guard_.free_bytes() < needed_bytes; --remaining_waits_)
+      std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    return target()->Append(data, options, debug);
+  }
+  rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
+                           const rocksdb::DataVerificationInfo&,
+                           rocksdb::IODebugContext* debug) override {
+    return Append(data, options, debug);
+  }
+  void SetPreallocationBlockSize(size_t) override {}
+
+ private:
+  const SpaceGuard& guard_;
+  int remaining_waits_ = 200;
+};
+
 SpaceGuard::SpaceGuard(const std::shared_ptr<rocksdb::FileSystem>& target, std::string directory,
                        uint64_t floor_bytes)
     : FileSystemWrapper(target), directory_(std::move(directory)), floor_bytes_(floor_bytes) {}
@@ -86,8 +115,11 @@ rocksdb::IOStatus SpaceGuard::NewWritableFile(const std::string& path,
                                               std::unique_ptr<rocksdb::FSWritableFile>* file,
                                               rocksdb::IODebugContext* debug) {
   rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
-  if (status.ok() && initial_free_bytes)
+  if (status.ok() && initial_free_bytes) {
     *file = std::make_unique<CompactionOutputFile>(std::move(*file), *this, *initial_free_bytes);
+  } else if (status.ok() && (path.ends_with(".sst") || path.ends_with(".blob"))) {
+    *file = std::make_unique<FlushOutputFile>(std::move(*file), *this);
+  }
   return status;
 }
 

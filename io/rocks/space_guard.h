@@ -47,6 +47,7 @@ class SpaceGuard : public rocksdb::FileSystemWrapper {
  private:
   class Listener;
   class CompactionOutputFile;
+  class FlushOutputFile;
 
   const std::string directory_;
   const uint64_t floor_bytes_;
