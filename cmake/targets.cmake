@@ -2,6 +2,7 @@
 #
 #   proto/*.proto            vordb_proto; included as "proto/x.pb.h"
 #   core/, io/, sim/         vordb_core, vordb_io, vordb_sim
+#   core/node/               vordb_node: connections, peer links, administration and shutdown
 #   core/**/testing/         vordb_core_testing: in-memory nodes and disks for tests and the simulator
 #   server/common/           vordb_server_common: used by every program; depends only on core
 #   sim/cli/                 vordb_sim_cli: the commands of vordb-sim; never depends on io

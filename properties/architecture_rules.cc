@@ -131,10 +131,34 @@ bool must_be_deterministic(const SourceFile& file) {
   return is_under(file, "core") || is_under(file, "sim") || is_under(file, "properties");
 }
 
+// The shards of a node share some state in core/node/. Locks are deterministic on the simulator's
+// single thread. Boost.Beast's HTTP parser is a pure function.
+bool is_allowed_in_node(const SourceFile& file, const std::string& included) {
+  return is_under(file, "core/node") &&
+         (included == "mutex" || included == "atomic" ||
+          (is_under(file, "core/node/http") && included.starts_with("boost/beast/http/")));
+}
+
 // The directories that `file` must not include from. See also cmake/targets.cmake.
 std::vector<std::string> forbidden_directories(const SourceFile& file) {
   if (is_under(file, "proto")) return {"core/", "io/", "sim/", "server/", "properties/"};
-  if (is_under(file, "core")) return {"io/", "sim/", "server/", "properties/"};
+  if (is_under(file, "core/node")) return {"io/", "sim/", "server/", "properties/"};
+  if (is_under(file, "core")) return {"core/node/", "io/", "sim/", "server/", "properties/"};
+  // An adapter has no use for the rules of the cluster, the protocols or the health checks.
+  if (is_under(file, "io") && !is_test(file) && !is_under(file, "io/testing"))
+    return {"core/cluster/consensus/",
+            "core/cluster/access/",
+            "core/coordinator/",
+            "core/redis/",
+            "core/wire/client_codec.h",
+            "core/wire/peer_codec.h",
+            "core/node/http/",
+            "core/node/redis/",
+            "core/node/tcp/",
+            "core/node/admin/cluster_health.h",
+            "sim/",
+            "server/",
+            "properties/"};
   if (is_under(file, "io")) return {"sim/", "server/", "properties/"};
   if (is_under(file, "sim/cli"))
     return {"io/",          "rocksdb/",        "boost/asio/", "boost/asio.hpp",
@@ -182,6 +206,7 @@ Violations include_violations(const SourceFile& file) {
     }
     for (const std::string_view rule : kNondeterministicHeaders) {
       if (!must_be_deterministic(file) || !matches(included, rule)) continue;
+      if (is_allowed_in_node(file, included)) continue;
       if (included == "openssl/sha.h") continue;  // pure functions
       // It maps memory at an address that makes Lua deterministic.
       if (included == "sys/mman.h" && file.path == "core/types/redis/script/arena.cc") continue;
@@ -216,8 +241,9 @@ std::string ban_reason(const std::string& path, const std::string& name) {
   }
   // INCRBYFLOAT needs floating point. The file explains why it is deterministic.
   // Lua's numbers are doubles too. The code around the interpreter only converts them.
+  // Some JSON responses contain fractions.
   if ((name == "double" || name == "float") && path != "core/types/redis/data/number_text.cc" &&
-      !path.starts_with("core/types/redis/script/")) {
+      path != "core/node/http/http_json.h" && !path.starts_with("core/types/redis/script/")) {
     return name +
            ": floating point is not allowed, because results depend on the compiler and its flags";
   }
@@ -286,6 +312,10 @@ Violations symbol_violations(const std::string& library, std::istream& nm_output
     const std::string name = line.substr(19);
     for (const std::string_view forbidden : kForbiddenSymbols) {
       const bool exact = forbidden.find_first_of(":<") == std::string_view::npos;
+      // The HTTP parser uses the buffer types and error codes of Asio, but no event loop or socket.
+      if (forbidden == "boost::" && library == "libvordb_node.a" && !contains(name, "io_context") &&
+          !contains(name, "socket") && !contains(name, "reactor"))
+        continue;
       if (exact ? name == forbidden : contains(name, forbidden)) {
         violations.push_back(library + ": " + name);
       }

@@ -87,6 +87,13 @@ TEST_CASE("architecture: the include rules detect violations") {
   CHECK(violations("properties/helper.h", "#include <random>") == 1);
   CHECK(violations("core/vnode/a.cc", "#include \"core/types/redis/commands/program.h\"") == 1);
 
+  CHECK(violations("core/shard/a.cc", "#include <mutex>") == 1);
+  CHECK(violations("core/shard/a.cc", "#include \"core/node/peer/peer_link.h\"") == 1);
+  CHECK(violations("core/node/peer/a.cc", "#include <thread>") == 1);
+  CHECK(violations("core/node/http/a.cc", "#include <boost/asio.hpp>") == 1);
+  CHECK(violations("io/net/a.cc", "#include \"core/wire/peer_codec.h\"") == 1);
+
+  CHECK(violations("core/node/peer/a.cc", "#include <mutex>") == 0);
   CHECK(violations("core/a.cc", "#include \"core/b.h\"") == 0);
   CHECK(violations("core/a.cc", "// #include <thread>") == 0);
   CHECK(violations("core/a.cc", "#include <google/protobuf/io/coded_stream.h>") == 0);
@@ -178,12 +185,14 @@ TEST_CASE("architecture: the symbol rule detects violations") {
 
 // Slim LTO objects have no symbol table. The other build types check the same sources.
 #ifndef VORDB_LTO
-TEST_CASE("architecture: libvordb_core.a accesses the system only through env.h") {
-  std::istringstream symbols(
-      capture_output("nm -C '" VORDB_LIB_DIR "/libvordb_core.a' 2>/dev/null"));
-  REQUIRE_MESSAGE(contains(symbols.str(), " T vordb::"),
-                  "the output of nm contains no vordb function");
-  for (const std::string& text : symbol_violations("libvordb_core.a", symbols)) FAIL_CHECK(text);
+TEST_CASE("architecture: the libraries of core access the system only through core/env") {
+  for (const std::string library : {"libvordb_core.a", "libvordb_node.a"}) {
+    std::istringstream symbols(
+        capture_output("nm -C '" VORDB_LIB_DIR "/" + library + "' 2>/dev/null"));
+    REQUIRE_MESSAGE(contains(symbols.str(), " T vordb::"),
+                    "the output of nm contains no vordb function");
+    for (const std::string& text : symbol_violations(library, symbols)) FAIL_CHECK(text);
+  }
 }
 #endif
 

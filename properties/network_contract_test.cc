@@ -10,7 +10,7 @@
 
 #include "core/api/messages.h"
 #include "core/cluster/config/configuration.h"
-#include "io/node/shard_network.h"
+#include "core/node/runtime/shard_network.h"
 #include "proto/peer.pb.h"
 #include "sim/machine/event_queue.h"
 #include "sim/machine/sim_network.h"
@@ -57,7 +57,7 @@ class IoFixture : public NetworkFixture {
   void deliver_all() override { network_.flush(); }
 
  private:
-  io::ShardNetwork network_;
+  ShardNetwork network_;
 };
 
 class SimFixture : public NetworkFixture, private sim::SimNetworkHost {

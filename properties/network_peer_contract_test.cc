@@ -11,7 +11,7 @@
 
 #include "core/api/messages.h"
 #include "core/cluster/config/configuration.h"
-#include "io/node/shard_network.h"
+#include "core/node/runtime/shard_network.h"
 #include "io/testing/peer_fixture.h"
 #include "proto/peer.pb.h"
 #include "sim/machine/sim_network.h"
@@ -67,7 +67,7 @@ class IoPeerFixture : public PeerFixture {
  private:
   io::testing::TestReceiver receiving_;
   io::testing::TestSender sending_;
-  io::ShardNetwork network_;
+  ShardNetwork network_;
 };
 
 class SimPeerFixture : public PeerFixture, private sim::SimNetworkHost {

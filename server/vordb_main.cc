@@ -21,7 +21,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -38,9 +37,6 @@
 namespace vordb::server {
 namespace {
 
-// The time that a shutdown waits without progress, for example for clients to read their responses.
-// Unless requests are still executing, it must take at most 5 s, including closing the store.
-constexpr uint64_t kDrainMs = 3500;
 constexpr int kIncompleteShutdown = 7;  // an exit status, the same as that of `vordb-cli drain`
 
 constexpr time_t kSecretsIntervalSeconds = 30;
@@ -69,15 +65,14 @@ uint64_t raise_descriptor_limit() {
 
 // Divides the open file limit between the store and connections. Logs a warning if it allows fewer
 // connections than the settings do.
-absl::StatusOr<io::DescriptorBudget> share_descriptors(const Settings& settings,
-                                                       spdlog::logger& log) {
-  io::DescriptorRequest request;
+absl::StatusOr<DescriptorBudget> share_descriptors(const Settings& settings, spdlog::logger& log) {
+  DescriptorRequest request;
   request.limit = raise_descriptor_limit();
   request.shards = uint16_t(settings.shards);
   request.tcp_connections = uint32_t(settings.tcp_max_connections);
   request.http_connections = uint32_t(std::max(settings.tcp_max_connections, kMinHttpConnections));
   if (settings.redis_port != "0") request.redis_connections = request.tcp_connections;
-  absl::StatusOr<io::DescriptorBudget> shares = io::allocate_descriptors(request);
+  absl::StatusOr<DescriptorBudget> shares = allocate_descriptors(request);
   if (shares.ok() && shares->has_reduced_connections) {
     log.warn(
         "the open file limit is {}, which allows only {} TCP and {} HTTP connections instead of {} "
@@ -128,7 +123,7 @@ std::vector<uint16_t> redis_ports(const Settings& settings) {
 }
 
 io::RuntimeOptions runtime_options(const Settings& settings, const std::string& store_path,
-                                   const io::DescriptorBudget& descriptors) {
+                                   const DescriptorBudget& descriptors) {
   io::RuntimeOptions options;
   options.node = node_options(settings);
   options.version = version();
@@ -266,51 +261,19 @@ const char* stop_reason(int signal) {
   return signal == SIGTERM ? "SIGTERM" : signal == SIGINT ? "SIGINT" : "terminal closed";
 }
 
-// Returns false if other members still depended on this node, or if a second signal has cut the
-// shutdown short. Clients that do not read, or whose requests keep failing, cannot make it fail.
+// Returns whether the shutdown was complete.
 bool shut_down(int signal, uint64_t delay_ms, io::Runtime& runtime, spdlog::logger& log) {
   log.info("{}: draining requests and shutting down", stop_reason(signal));
   notify_service_manager("STOPPING=1");
-  const auto on_extended = [&] {
-    log.info("waiting for the requests in flight; send SIGTERM or SIGINT again to stop at once");
-    notify_service_manager("EXTEND_TIMEOUT_USEC=60000000");
-  };
-  int second_signal = 0;
-  const auto is_interrupted = [&] {
-    return second_signal != 0 || (second_signal = take_stop_signal()) != 0;
-  };
-  if (const uint64_t wait_ms = runtime.begin_draining(delay_ms); wait_ms != 0) {
-    log.info("serving for another {} ms, so that load balancers notice (shutdown_delay_ms)",
-             wait_ms);
-    notify_service_manager(
-        fmt::format("EXTEND_TIMEOUT_USEC={}", (wait_ms + 60'000) * 1000).c_str());
-    const auto end = std::chrono::steady_clock::now() + std::chrono::milliseconds(wait_ms);
-    while (std::chrono::steady_clock::now() < end && !is_interrupted())
-      std::this_thread::sleep_for(std::chrono::milliseconds(20));
-  }
-  const auto on_slow_handover = [&] {
-    log.info(
-        "waiting for the other members to take over; send SIGTERM or SIGINT again to stop at once");
-    notify_service_manager("EXTEND_TIMEOUT_USEC=60000000");
-  };
-  const absl::Status handover = runtime.hand_over(on_slow_handover, is_interrupted);
-  const bool has_failed = !handover.ok() && !absl::IsFailedPrecondition(handover);
-  if (has_failed) {
-    log.error(
-        "cannot hand over the home replicas of Redis keys: {}; the other members may lack the "
-        "latest writes until this node is started again",
-        std::string(handover.message()));
-  } else if (!handover.ok()) {
-    log.warn("stopping without a handover: {}", std::string(handover.message()));
-  }
-  if (runtime.drain(kDrainMs, on_extended, is_interrupted)) return !has_failed;
-  if (second_signal != 0) {
-    log.warn("{} during the shutdown: abandoning the requests in flight",
-             stop_reason(second_signal));
-  } else {
-    log.warn("requests or disk writes were still in flight after {} ms without progress", kDrainMs);
-  }
-  return !has_failed && second_signal == 0;
+  return runtime.shut_down(
+      delay_ms,
+      [](uint64_t ms) {
+        notify_service_manager(fmt::format("EXTEND_TIMEOUT_USEC={}", ms * 1000).c_str());
+      },
+      [] {
+        const int second_signal = take_stop_signal();
+        return second_signal == 0 ? nullptr : stop_reason(second_signal);
+      });
 }
 
 // Starts the node, serves until a stop signal arrives, and returns the exit status.
@@ -332,7 +295,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     return 2;
   }
   if (!exposure.missing_protections.empty()) log->warn("{}", exposure.message);
-  const absl::StatusOr<io::DescriptorBudget> descriptors = share_descriptors(settings, *log);
+  const absl::StatusOr<DescriptorBudget> descriptors = share_descriptors(settings, *log);
   if (!descriptors.ok()) {
     log->error("cannot start: {}", std::string(descriptors.status().message()));
     return 1;

@@ -1,14 +1,11 @@
 #include "io/access/secret_file.h"
 
 #include <fcntl.h>
-#include <openssl/crypto.h>
-#include <openssl/evp.h>
 #include <openssl/rand.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <system_error>
 
@@ -58,23 +55,6 @@ std::string new_secret() {
   const int result = RAND_bytes(reinterpret_cast<uint8_t*>(bytes.data()), int(bytes.size()));
   VORDB_ASSERT(result == 1, "RAND_bytes() failed");
   return absl::BytesToHexString(bytes);
-}
-
-std::string sha256(std::string_view bytes) {
-  std::string hash(32, '\0');
-  const int result = EVP_Digest(bytes.data(), bytes.size(), reinterpret_cast<uint8_t*>(hash.data()),
-                                nullptr, EVP_sha256(), nullptr);
-  VORDB_ASSERT(result == 1, "OpenSSL failed to compute SHA-256");
-  return hash;
-}
-
-bool is_blank_secret_hash(std::string_view hash) {
-  static const std::array<std::string, 3> blank = {sha256(""), sha256("\n"), sha256("\r\n")};
-  return std::find(blank.begin(), blank.end(), hash) != blank.end();
-}
-
-bool equal_in_constant_time(std::string_view a, std::string_view b) {
-  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
 absl::StatusOr<std::string> read_small_file(const std::string& path) {

@@ -1,5 +1,4 @@
-// Generation, hashing and file storage of secrets. Secrets are 256 random bits rather than
-// passwords, so a fast hash protects them as well as a slow one.
+// Generation and file storage of secrets.
 #pragma once
 
 #include <sys/types.h>
@@ -9,21 +8,12 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "core/node/access/secret_hash.h"
 
 namespace vordb::io {
 
 // Returns a random secret of 64 hex digits.
 std::string new_secret();
-
-// Returns the raw 32-byte digest.
-std::string sha256(std::string_view bytes);
-
-// Whether `hash` is the digest of an empty string or an empty line, which a script produces from an
-// unset variable.
-bool is_blank_secret_hash(std::string_view hash);
-
-// Compares in time that depends only on the lengths of the inputs.
-bool equal_in_constant_time(std::string_view a, std::string_view b);
 
 // Reads a file of at most 1 MiB. Returns NotFound, with the path and the cause, on any failure.
 absl::StatusOr<std::string> read_small_file(const std::string& path);

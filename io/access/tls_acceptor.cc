@@ -6,10 +6,12 @@
 namespace vordb::io {
 
 struct TlsAcceptor::Client {
-  Client(Socket accepted, DoneCallback on_done)
-      : socket(std::move(accepted)), deadline(socket.get_executor()), done(std::move(on_done)) {}
+  Client(StreamPtr accepted, DoneCallback on_done)
+      : socket(static_cast<Socket*>(accepted.release())),
+        deadline(socket->transport().get_executor()),
+        done(std::move(on_done)) {}
 
-  Socket socket;
+  std::unique_ptr<Socket> socket;
   boost::asio::steady_timer deadline;
   DoneCallback done;    // empty after it has been called
   std::string address;  // empty until the first byte, so that port probes are not logged
@@ -18,19 +20,20 @@ struct TlsAcceptor::Client {
   UnauthenticatedPool::Id pool_id = 0;
 };
 
-void TlsAcceptor::accept(Socket socket, UnauthenticatedPool& pool, DoneCallback done) {
-  if (!is_enabled()) return done(std::move(socket));
-  const auto client = std::make_shared<Client>(std::move(socket), std::move(done));
+void TlsAcceptor::accept(StreamPtr stream, UnauthenticatedPool& pool, const DoneCallback& done) {
+  if (!is_enabled()) return done(std::move(stream));
+  const auto client = std::make_shared<Client>(std::move(stream), done);
   client->pool = &pool;
-  client->pool_id = pool.add(client->socket.remote_address(), [this, weak = std::weak_ptr(client)] {
-    drop(weak.lock(), "connection evicted at the connection limit");
-    begin_handshakes();
-  });
+  client->pool_id =
+      pool.add(client->socket->remote_address(), [this, weak = std::weak_ptr(client)] {
+        drop(weak.lock(), "connection evicted at the connection limit");
+        begin_handshakes();
+      });
   set_deadline(client, options_.first_byte_timeout);
-  client->socket.async_detect_tls([this, client](Socket::Error error, bool is_tls) {
+  client->socket->detect_tls([this, client](StreamResult result, bool is_tls) {
     if (!client->done) return;
-    if (error) return drop(client, error.message());
-    client->address = client->socket.remote_address();
+    if (result != StreamResult::kOk) return drop(client, client->socket->error_text());
+    client->address = client->socket->remote_address();
     if (!is_tls) return pass_to_server(client);
     set_deadline(client, options_.handshake_timeout);
     queued_clients_.push_back(client);
@@ -51,11 +54,11 @@ void TlsAcceptor::begin_handshakes() {
   while (!queued_clients_.empty() && try_free_handshake_slot()) {
     const ClientPointer client = handshaking_clients_.emplace_back(dequeue_next());
     client->started_at = std::chrono::steady_clock::now();
-    client->socket.encrypt(context_, TlsRole::kServer);
-    client->socket.async_handshake([this, client](Socket::Error error, size_t) {
+    client->socket->encrypt(context_, TlsRole::kServer);
+    client->socket->handshake([this, client](StreamResult result, size_t) {
       if (!client->done) return;
-      if (error) {
-        drop(client, client->socket.error_text(error));
+      if (result != StreamResult::kOk) {
+        drop(client, client->socket->error_text());
       } else {
         pass_to_server(client);
       }
@@ -91,7 +94,7 @@ bool TlsAcceptor::try_free_handshake_slot() {
 }
 
 void TlsAcceptor::pass_to_server(const ClientPointer& client) {
-  if (should_reject(client->socket))
+  if (should_reject(*client->socket))
     audit_.record_rejection({"", client->address, "handshake", "", "client did not use TLS"});
   detach(client)(std::move(client->socket));
 }
@@ -101,8 +104,8 @@ void TlsAcceptor::pass_to_server(const ClientPointer& client) {
 void TlsAcceptor::drop(ClientPointer client, const std::string& reason) {
   if (!client->address.empty())
     audit_.record_rejection({"", client->address, "handshake", "", reason});
-  client->socket.close();
-  detach(client)(std::nullopt);
+  client->socket->close();
+  detach(client)(nullptr);
 }
 
 TlsAcceptor::DoneCallback TlsAcceptor::detach(const ClientPointer& client) {

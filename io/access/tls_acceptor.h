@@ -9,14 +9,11 @@
 #pragma once
 
 #include <chrono>
-#include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "io/access/audit_log.h"
-#include "io/access/unauthenticated_pool.h"
+#include "core/node/connection/client_access.h"
 #include "io/net/socket.h"
 
 namespace vordb::io {
@@ -30,7 +27,7 @@ struct TlsAcceptorOptions {
   std::chrono::milliseconds slow_threshold{2000};
 };
 
-class TlsAcceptor {
+class TlsAcceptor final : public ClientEncryption {
  public:
   // Must be destroyed after `loop` has stopped.
   TlsAcceptor(boost::asio::io_context& loop, TlsAcceptorOptions options, AuditLog& audit)
@@ -38,15 +35,10 @@ class TlsAcceptor {
 
   // Sets the certificate for subsequent handshakes. TLS is disabled until the first call.
   void set_context(TlsContext context) { context_ = std::move(context); }
-  bool is_enabled() const { return context_ != nullptr; }
-
-  // Calls `done` once, possibly before returning, with the socket or with nullopt if the connection
-  // was dropped. Plaintext connections are passed on too; see should_reject(). Until `done` is
-  // called, the connection is tracked in `pool`, which must live as long as `done`.
-  using DoneCallback = std::function<void(std::optional<Socket>)>;
-  void accept(Socket socket, UnauthenticatedPool& pool, DoneCallback done);
-  // Whether `socket` is a plaintext connection although TLS is required.
-  bool should_reject(const Socket& socket) const {
+  bool is_enabled() const override { return context_ != nullptr; }
+  // `stream` must be a Socket.
+  void accept(StreamPtr stream, UnauthenticatedPool& pool, const DoneCallback& done) override;
+  bool should_reject(const ByteStream& socket) const override {
     return is_enabled() && !socket.is_encrypted() && !options_.accept_plaintext;
   }
 

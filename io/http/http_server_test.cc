@@ -1,4 +1,4 @@
-#include "io/http/http_server.h"
+#include "core/node/http/http_server.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "io/http/web_page_guard.h"
+#include "core/node/http/web_page_guard.h"
 
 #include <doctest/doctest.h>
 

@@ -24,7 +24,7 @@ constexpr uint64_t kSampleEntriesPerKey = 256;
 constexpr size_t kMaxOutliers = 4;
 constexpr uint64_t kMinOutlierBytes = 128 << 10;
 constexpr uint64_t kEstimatePauseFactor = 19;
-constexpr std::chrono::milliseconds kUsageTimeout{300};
+constexpr uint64_t kUsageTimeoutMs = 300;
 constexpr size_t kMaxUsageWaiters = 1024;  // further ones wait for the timeout
 
 constexpr uint64_t kSearchStepUs = 20'000;
@@ -189,18 +189,15 @@ bool KeyspaceMonitor::is_fresh() const {
   return steady_us() < fresh_until_us_;
 }
 
-void KeyspaceMonitor::await_usage(boost::asio::io_context& loop, std::function<void()> done) {
+void KeyspaceMonitor::await_usage(EventLoop& loop, EventLoop::Task done) {
   const std::lock_guard lock(mutex_);
-  if (steady_us() < fresh_until_us_) return boost::asio::post(loop, std::move(done));
-  const auto timer = std::make_shared<boost::asio::steady_timer>(loop, kUsageTimeout);
-  timer->async_wait([timer, done = std::move(done)](boost::system::error_code) { done(); });
-  if (waiters_.size() < kMaxUsageWaiters) {
-    waiters_.emplace_back([&loop, weak = std::weak_ptr(timer)] {
-      boost::asio::post(loop, [weak] {
-        if (const auto waiting = weak.lock()) waiting->cancel();
-      });
-    });
-  }
+  if (steady_us() < fresh_until_us_) return loop.post(std::move(done));
+  const auto call_once = [task = std::make_shared<EventLoop::Task>(std::move(done))] {
+    if (*task) std::exchange(*task, nullptr)();
+  };
+  loop.post_after(kUsageTimeoutMs, call_once);
+  if (waiters_.size() < kMaxUsageWaiters)
+    waiters_.emplace_back([&loop, call_once] { loop.post(call_once); });
   wants_estimate_ = true;
   wake_.notify_one();
 }
@@ -270,7 +267,7 @@ void KeyspaceMonitor::continue_search(Search& search, std::unique_lock<std::mute
     search.parts.clear();
     search.next_part = 0;
     largest_.is_running = false;
-    largest_.progress = 1;
+    largest_.progress_per_1000 = 1000;
     return;
   }
   const auto [bucket, placement] = search.parts[search.next_part];
@@ -285,7 +282,7 @@ void KeyspaceMonitor::continue_search(Search& search, std::unique_lock<std::mute
   largest_.by_bucket[bucket->id] = std::move(largest);
   if (!search.walker->is_done()) return;
   search.walker.reset();
-  largest_.progress = double(++search.next_part) / double(search.parts.size());
+  largest_.progress_per_1000 = uint32_t(1000 * ++search.next_part / search.parts.size());
 }
 
 }  // namespace vordb::io

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "core/cluster/config/configuration.h"
-#include "io/net/asio.h"
-#include "io/net/node_admin.h"
+#include "core/env/event_loop.h"
+#include "core/node/admin/node_admin.h"
 #include "proto/node_report.pb.h"
 
 namespace vordb::io {
@@ -38,7 +38,7 @@ class KeyspaceMonitor {
   // Whether that estimate is so recent that another one would take more than 5% of the time.
   bool is_fresh() const;
   // Calls `done` on `loop` once the estimate is fresh, or after 300 ms if it takes longer.
-  void await_usage(boost::asio::io_context& loop, std::function<void()> done);
+  void await_usage(EventLoop& loop, EventLoop::Task done);
 
   // Starts a search for the largest keys, unless one is running. It reads all of this node's data,
   // during at most a quarter of the time.

@@ -7,30 +7,15 @@
 
 #include <array>
 #include <cstdint>
-#include <memory>
 
-#include "core/env/telemetry.h"
-
-namespace spdlog {
-class logger;
-}
+#include "core/env/system.h"
+#include "core/node/metrics/metrics.h"
 
 namespace vordb::io {
 
-// Event counts, indexed by the kind of actor (one of the node's state machines) and by the number
-// (tag) of the message type.
-struct TelemetryCounts {
-  static constexpr int kTags = 64;
-
-  std::array<std::array<uint64_t, kTags>, kActorKindCount> events_received{};
-  std::array<std::array<uint64_t, kTags>, kActorKindCount> messages_sent{};
-  uint64_t constraint_violations = 0;
-  uint64_t fallbacks = 0;
-};
-
 class LogTelemetry final : public Telemetry {
  public:
-  LogTelemetry(uint16_t shard, std::shared_ptr<spdlog::logger> logger);
+  LogTelemetry(uint16_t shard, System& system) : shard_(shard), system_(system) {}
 
   void record_received(ActorKind actor, uint8_t tag) override {
     count(counts_.events_received, actor, tag);
@@ -53,7 +38,7 @@ class LogTelemetry final : public Telemetry {
   }
 
   uint16_t shard_;
-  std::shared_ptr<spdlog::logger> logger_;
+  System& system_;
   TelemetryCounts counts_;
   uint64_t next_fallback_log_us_ = 0;
 };

@@ -18,7 +18,6 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/time/civil_time.h"
-#include "io/access/audit_log.h"
 #include "io/net/steady_time.h"
 
 namespace vordb::io {

@@ -13,6 +13,9 @@ class logger;
 
 namespace vordb::io {
 
+// The name of the logger whose messages are JSON objects.
+inline constexpr const char* kAuditLogger = "audit";
+
 // `level` is debug, info, warn or error. With `json`, each line is a JSON object with the fields
 // time, level and message; otherwise it is plain text.
 std::shared_ptr<spdlog::logger> make_logger(const std::string& level, bool json);

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "io/metrics/metrics.h"
+#include "core/node/metrics/metrics.h"
 
 namespace vordb::io {
 

@@ -1,4 +1,4 @@
-#include "io/metrics/metrics.h"
+#include "io/metrics/metrics_text.h"
 
 #include <doctest/doctest.h>
 
@@ -91,27 +91,12 @@ TEST_CASE("metrics: a read that uses the bucket's type is counted as the resolve
   CHECK(classify_reply(reply) == RequestStatus::kNotFound);
 }
 
-TEST_CASE("metrics: a scrape visits the shards one at a time through their task queues") {
-  std::vector<std::function<void()>> queue;
-  ShardMetrics metrics;
-  metrics.record_request(Operation::kGet, Protocol::kHttp, RequestStatus::kOk, 1);
-  TelemetryCounts telemetry;
-  telemetry.events_received[size_t(ActorKind::kVnode)][5] = 4;
-  telemetry.constraint_violations = 1;
-  MetricsCollector::Source source{
-      [&](std::function<void()> task) { queue.push_back(std::move(task)); }, &metrics,
-      [] { return ShardStats{}; }, &telemetry};
-  const MetricsCollector collector({source, source, source},
-                                   [](const auto&) { return NodeStats{}; });
-  std::string text;
-  collector.scrape([&](std::string result) { text = std::move(result); });
-  for (int visits = 0; visits < 3; ++visits) {
-    CHECK(text.empty());
-    REQUIRE(queue.size() == 1);
-    const auto task = std::move(queue.front());
-    queue.clear();
-    task();
-  }
+TEST_CASE("metrics: the counts of all shards are added") {
+  ShardSample shard;
+  shard.metrics.record_request(Operation::kGet, Protocol::kHttp, RequestStatus::kOk, 1);
+  shard.telemetry.events_received[size_t(ActorKind::kVnode)][5] = 4;
+  shard.telemetry.constraint_violations = 1;
+  const std::string text = render_metrics({shard, shard, shard}, {});
   CHECK(has_line(text,
                  R"(vordb_request_count_total{operation="get",protocol="http",status="ok"} 3)"));
   CHECK(has_line(text, R"(vordb_events_received_total{actor="vnode",kind="key_mutation"} 12)"));

@@ -1,5 +1,7 @@
 // Builds the metric families for clients, and renders all families as text. Their label values are
 // fixed strings, never user input.
+#include "io/metrics/metrics_text.h"
+
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
 
@@ -8,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "io/metrics/metrics.h"
 #include "io/metrics/metrics_families.h"
 #include "io/metrics/metrics_process.h"
 

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
 #include "core/base/host_port.h"
-#include "io/net/asio.h"
+#include "io/net/socket.h"
 
 namespace vordb::io {
 
@@ -94,7 +94,7 @@ struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
     ++handoffs[index];
     boost::asio::post(*targets[index].loop, [self = shared_from_this(), index,
                                              moved = std::move(moved)]() mutable {
-      self->targets[index].adopt(std::move(moved));
+      self->targets[index].adopt(std::make_unique<Socket>(std::move(moved)));
       boost::asio::post(self->loop, [self, index] { self->on_handoff_done(index); });
     });
   }
@@ -112,7 +112,7 @@ struct Listener::Impl : std::enable_shared_from_this<Listener::Impl> {
     socket.set_option(tcp::no_delay(true), ignored);
     enable_keepalive(socket);
     if (const size_t index = choose_target(); targets[index].loop == &loop) {
-      targets[index].adopt(std::move(socket));
+      targets[index].adopt(std::make_unique<Socket>(std::move(socket)));
     } else {
       hand_off(index, std::move(socket));
     }

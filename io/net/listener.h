@@ -8,11 +8,13 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/io_context.hpp>
 
 #include "absl/status/status.h"
+#include "core/env/byte_stream.h"
 
 namespace vordb::io {
 
@@ -21,7 +23,7 @@ class Listener {
   // A shard's event loop, and the callback that takes over a connection on that loop's thread.
   struct Target {
     boost::asio::io_context* loop = nullptr;
-    std::function<void(boost::asio::ip::tcp::socket)> adopt;
+    std::function<void(StreamPtr)> adopt;
     // Returns the shard's open connections. Called on the listener's thread.
     std::function<size_t()> connection_count = [] { return size_t{0}; };
   };

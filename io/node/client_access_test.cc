@@ -247,7 +247,7 @@ TEST_CASE(
     "access: other rejections do not hide a user's denied command, and omissions are counted") {
   testing::MemoryLog log;
   {
-    AuditLog audit(log.logger);
+    AuditLog audit(log.system);
     for (int i = 0; i < 3; ++i) audit.record_rejection({"", "proxy", "get", "", "no"}, 5);
     for (int i = 0; i < 70; ++i)
       audit.record_rejection({"shop", "proxy", "get", std::to_string(i), "forbidden"}, 5);

@@ -1,8 +1,5 @@
-// Assembles and runs a production node: the store, one thread and event loop per shard, the peer
-// connections, and the listeners for clients and peers.
-//
-// Each shard's thread runs its own connections, timers and node logic. Shards communicate only by
-// posting messages. The writes from one iteration of an event loop share one group commit.
+// Runs a node (core/node/runtime/node_runtime.h) in production: with the store, one thread per
+// shard, the listeners for clients and peers, and the secrets.
 #pragma once
 
 #include <cstdint>
@@ -12,20 +9,12 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "core/api/node_options.h"
-#include "io/http/web_page_guard.h"
-#include "io/net/descriptor_budget.h"
+#include "core/node/runtime/node_runtime.h"
 #include "io/node/security_file_loader.h"
-
-namespace spdlog {
-class logger;
-}
 
 namespace vordb::io {
 
-struct RuntimeOptions {
-  NodeOptions node;     // includes the number of shards
-  std::string version;  // of the binary
+struct RuntimeOptions : NodeRuntimeOptions {
   std::string host = "127.0.0.1";
   uint16_t http_port = 4001;
   uint16_t tcp_port = 5001;
@@ -46,19 +35,7 @@ struct RuntimeOptions {
   uint64_t recorder_mb = 0;
   std::string recorder_dir;
 
-  DescriptorBudget descriptors;  // total for all shards
-  // The memory budget for client connections (see BufferBudget). The binary protocol and the Redis
-  // protocol each have a budget of this size.
-  uint64_t max_held_bytes = 256ull << 20;
-  uint32_t max_frame_bytes = 16u << 20;
-  uint64_t idle_timeout_ms = 60000;
-  bool metrics_enabled = true;
-  uint64_t slow_request_ms = 100;
-  HostNames host_names;
-
   SecurityPaths security;
-  bool accept_plaintext = false;
-  std::vector<std::string> missing_protections;  // see NodeStatus
 };
 
 class Runtime {
@@ -82,24 +59,11 @@ class Runtime {
   // the shards have applied the change, so call it while they run, from a single non-shard thread.
   void reload_secrets();
 
-  // Makes the node report that it is not ready, while it keeps serving. Returns the part of
-  // `delay_ms` for which it should do so yet, to let a load balancer notice. That is 0 if none is
-  // probing the node, or if there is no other member to take its clients.
-  uint64_t begin_draining(uint64_t delay_ms);
-
-  // Moves the node's home replicas to other members, and keeps serving meanwhile. Call it before
-  // drain(). Blocks while the handover progresses, or until `is_interrupted` returns true, and
-  // calls `on_extended` every 4 s. After an error, other members see the exit as a failure.
-  // FailedPrecondition means that no member is left to take over.
-  absl::Status hand_over(const std::function<void()>& on_extended,
-                         const std::function<bool()>& is_interrupted);
-
-  // Stops accepting requests and completes those in flight. Returns true once all responses are
-  // sent and all commits are done, or false after `timeout_ms` in which no request has made
-  // progress. Calls `on_extended` on this thread whenever progress has extended the timeout.
-  // Also polls `is_interrupted` on this thread, and returns false as soon as that returns true.
-  bool drain(uint64_t timeout_ms, const std::function<void()>& on_extended,
-             const std::function<bool()>& is_interrupted);
+  // Shuts down gracefully (core/node/runtime/shutdown.h), and returns whether that was complete.
+  // Calls `on_extended` with the further time that it needs. Polls `interruption`, and returns as
+  // soon as that gives the name of a signal instead of null.
+  bool shut_down(uint64_t delay_ms, const std::function<void(uint64_t ms)>& on_extended,
+                 const std::function<const char*()>& interruption);
 
  private:
   struct Impl;

@@ -7,8 +7,12 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "io/access/audit_log.h"
+#include "core/node/access/audit_log.h"
 #include "io/net/certificate.h"
+
+namespace spdlog {
+class logger;
+}
 
 namespace vordb::io {
 

@@ -66,7 +66,7 @@ struct Fixture {
   TempDir dir;
   const std::string path = dir.path() + "/node.pem";
   testing::MemoryLog log;
-  AuditLog audit{log.logger};
+  AuditLog audit{log.system};
   SecurityFileLoader files{{.tls_cert = path, .tls_key = path}, log.logger, audit};
   const CertificateAndKey ca = new_certificate_authority();
   CertificateAndKey next = issue_certificate(ca, {"new"}, 365).value();

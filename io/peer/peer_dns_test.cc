@@ -45,8 +45,10 @@ class FakeDns {
 
 struct Fixture {
   Fixture() {
-    sender->shared->resolver = [dns = dns](const std::string& host) { return dns->resolve(host); };
-    sender->shared->logger->sinks().push_back(log.sink);
+    sender->thread.loop.resolver = [dns = dns](const std::string& host) {
+      return dns->resolve(host);
+    };
+    sender->thread.log.logger.sinks().push_back(log.sink);
   }
   bool delivers_to(TestReceiver& side) {
     return TestReceiver::wait_until([&] {

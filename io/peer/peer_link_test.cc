@@ -1,6 +1,6 @@
 // Tests links to peers that are reachable, unreachable, restarted or hung, or that send invalid
 // data.
-#include "io/peer/peer_link.h"
+#include "core/node/peer/peer_link.h"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // Tests inbound peer connections: the handshake, message routing, limits and invalid input.
-#include "io/peer/peer_receiver.h"
+#include "core/node/peer/peer_receiver.h"
 
 #include <doctest/doctest.h>
 

@@ -126,17 +126,16 @@ std::string PeerSecurity::accepted_key_names() const {
                        [](std::string* out, const ClusterKey& key) { out->append(key.name); });
 }
 
-void PeerSecurity::encrypt(Socket& socket, TlsRole role) const {
-  if (const auto current = context()) socket.encrypt(current, role);
+void PeerSecurity::encrypt(ByteStream& stream, bool is_client) const {
+  if (const auto current = context())
+    static_cast<Socket&>(stream).encrypt(current, is_client ? TlsRole::kClient : TlsRole::kServer);
 }
 
-bool PeerSecurity::is_revoked(const Socket& socket) const {
+bool PeerSecurity::is_revoked(const ByteStream& stream) const {
   const auto current = context();
-  if (!current || !socket.is_encrypted() || socket.tls().psk_identity().empty()) return false;
-  const KeyList& keys = keys_of(current.get());
-  return std::none_of(keys.begin(), keys.end(), [&](const ClusterKey& key) {
-    return key.name == socket.tls().psk_identity();
-  });
+  const std::string name = stream.key_name();
+  return current && !name.empty() &&
+         std::ranges::count(keys_of(current.get()), name, &ClusterKey::name) == 0;
 }
 
 }  // namespace vordb::io

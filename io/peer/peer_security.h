@@ -8,11 +8,10 @@
 #include <string_view>
 #include <vector>
 
+#include "core/node/peer/shared_peer_state.h"
 #include "io/net/tls_session.h"
 
 namespace vordb::io {
-
-class Socket;
 
 struct ClusterKey {
   std::string bytes;  // 32 bytes: HMAC-SHA256(secret, "vordb cluster v1")
@@ -21,21 +20,17 @@ struct ClusterKey {
 
 ClusterKey cluster_key(std::string_view secret);
 
-class PeerSecurity {
+class PeerSecurity final : public PeerEncryption {
  public:
   // Replaces the accepted secrets. Outbound connections use the first one. Until this is called,
   // connections are not encrypted. `secrets` must not be empty.
   void set_secrets(const std::vector<std::string>& secrets);
 
-  bool is_enabled() const { return context() != nullptr; }
-  // Returns the names of the accepted keys, for logging. Requires is_enabled().
-  std::string accepted_key_names() const;
-
-  // Does nothing unless is_enabled().
-  void encrypt(Socket& socket, TlsRole role) const;
-
-  // Whether the socket's handshake used a key that is no longer accepted.
-  bool is_revoked(const Socket& socket) const;
+  bool is_enabled() const override { return context() != nullptr; }
+  std::string accepted_key_names() const override;
+  // `stream` must be a Socket.
+  void encrypt(ByteStream& stream, bool is_client) const override;
+  bool is_revoked(const ByteStream& stream) const override;
 
  private:
   TlsContext context() const;

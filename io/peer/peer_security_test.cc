@@ -42,8 +42,8 @@ const std::string kNew = new_secret();
 TEST_CASE("peer security: with a shared secret, messages of any size arrive in order") {
   TestReceiver receiving(fast_options());
   TestSender sending(fast_options());
-  receiving.shared->security.set_secrets({kOld});
-  sending.shared->security.set_secrets({kOld});
+  receiving.security.set_secrets({kOld});
+  sending.security.set_secrets({kOld});
   constexpr uint32_t kMessages = 3000;
   for (uint32_t i = 0; i < kMessages; ++i)
     sending.send(receiving.address(), 2, delta_message(i, i % 100 == 0 ? 100000 + i : i % 300));
@@ -57,9 +57,9 @@ TEST_CASE("peer security: with a shared secret, messages of any size arrive in o
 
 TEST_CASE("peer security: a wrong or missing secret is rejected with the reason") {
   TestReceiver receiving(fast_options());
-  receiving.shared->security.set_secrets({kOld});
+  receiving.security.set_secrets({kOld});
   TestSender other(fast_options(true));
-  other.shared->security.set_secrets({kNew});
+  other.security.set_secrets({kNew});
   for (int times = 0; times < 3; ++times) {
     const std::string reason = connect_to(other, receiving.address());
     CHECK_MESSAGE(reason.find(cluster_key(kNew).name) != std::string::npos, reason);
@@ -71,14 +71,14 @@ TEST_CASE("peer security: a wrong or missing secret is rejected with the reason"
 
   TestReceiver open(fast_options());
   TestSender strict(fast_options());
-  strict.shared->security.set_secrets({kOld});
+  strict.security.set_secrets({kOld});
   CHECK(connect_to(strict, open.address()) ==
         "no response to the TLS handshake; check that cluster_secret_file is set on the peer");
 }
 
 TEST_CASE("peer security: during a migration, a link is encrypted once the peer has a secret") {
   TestSender sending(fast_options(true));
-  sending.shared->security.set_secrets({kOld});
+  sending.security.set_secrets({kOld});
   uint16_t port = 0;
   {
     TestReceiver before(fast_options());
@@ -91,7 +91,7 @@ TEST_CASE("peer security: during a migration, a link is encrypted once the peer 
     CHECK(!is_encrypted(sending, before));
   }
   TestReceiver after(fast_options(true), port);
-  after.shared->security.set_secrets({kOld});
+  after.security.set_secrets({kOld});
   CHECK(TestReceiver::wait_until([&] {
     sending.send(after.address(), 2, delta_message(1));
     return is_encrypted(sending, after);
@@ -105,27 +105,27 @@ TEST_CASE("peer security: during a migration, a link is encrypted once the peer 
 TEST_CASE("peer security: revoking a secret on either side closes the connections that use it") {
   TestReceiver receiving(fast_options());
   TestSender sending(fast_options());
-  receiving.shared->security.set_secrets({kOld});
-  sending.shared->security.set_secrets({kOld});
+  receiving.security.set_secrets({kOld});
+  sending.security.set_secrets({kOld});
   sending.send(receiving.address(), 2, delta_message(1));
   REQUIRE(receiving.wait_for(1));
 
   // Adding a second secret does not affect open connections.
-  receiving.shared->security.set_secrets({kOld, kNew});
+  receiving.security.set_secrets({kOld, kNew});
   receiving.thread.run([&] { receiving.receiver->close_revoked(); });
   CHECK(receiving.thread.evaluate<size_t>([&] { return receiving.receiver->connection_count(); }) ==
         1);
 
-  receiving.shared->security.set_secrets({kNew});
+  receiving.security.set_secrets({kNew});
   receiving.thread.run([&] { receiving.receiver->close_revoked(); });
   CHECK(receiving.thread.evaluate<size_t>([&] { return receiving.receiver->connection_count(); }) ==
         0);
   REQUIRE(TestReceiver::wait_until([&] { return !is_encrypted(sending, receiving); }));
   CHECK(connect_to(sending, receiving.address()).find(cluster_key(kOld).name) != std::string::npos);
 
-  receiving.shared->security.set_secrets({kNew, kOld});
+  receiving.security.set_secrets({kNew, kOld});
   CHECK(connect_to(sending, receiving.address()) == "node2");
-  sending.shared->security.set_secrets({kNew});
+  sending.security.set_secrets({kNew});
   sending.links->reconnect_revoked();
   CHECK(TestReceiver::wait_until([&] {
     return sending.shared->counters.connections_opened == 3 && is_encrypted(sending, receiving);
@@ -134,9 +134,9 @@ TEST_CASE("peer security: revoking a secret on either side closes the connection
 
 TEST_CASE("peer security: a link reflected to its own node carries no messages for members") {
   TestSender sending(fast_options());
-  sending.shared->security.set_secrets({kOld});
+  sending.security.set_secrets({kOld});
   TestReceiver mirror(fast_options());
-  mirror.shared->security.set_secrets({kOld});
+  mirror.security.set_secrets({kOld});
   mirror.shared->set_identity(sending.shared->identity());
   sending.send(mirror.address(), 2, delta_message(1));
   sending.send(mirror.address(), 0, delta_message(7));
@@ -148,8 +148,8 @@ TEST_CASE(
     "peer security: a wrong secret does not fall back to plaintext, even if both sides allow it") {
   TestReceiver receiving(fast_options(true));
   TestSender sending(fast_options(true));
-  receiving.shared->security.set_secrets({kOld});
-  sending.shared->security.set_secrets({kNew});
+  receiving.security.set_secrets({kOld});
+  sending.security.set_secrets({kNew});
   for (int times = 0; times < 3; ++times)
     CHECK(connect_to(sending, receiving.address())
               .starts_with("the peer does not accept cluster secret"));

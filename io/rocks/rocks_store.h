@@ -20,8 +20,8 @@
 #include "absl/status/statusor.h"
 #include "core/env/batch.h"
 #include "core/env/disk.h"
+#include "core/node/metrics/store_stats.h"
 #include "io/rocks/disk_watchdog.h"
-#include "io/rocks/store_stats.h"
 
 namespace rocksdb {
 class ColumnFamilyHandle;

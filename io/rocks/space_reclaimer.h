@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "core/env/batch.h"
-#include "io/net/compaction_status.h"
+#include "core/node/admin/compaction_status.h"
 
 namespace rocksdb {
 class DB;

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <mutex>
 
-#include "io/net/latency_histogram.h"
+#include "core/node/base/latency_histogram.h"
 #include "rocksdb/listener.h"
 
 namespace vordb::io {

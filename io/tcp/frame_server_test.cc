@@ -1,4 +1,4 @@
-#include "io/tcp/frame_server.h"
+#include "core/node/tcp/frame_server.h"
 
 #include <doctest/doctest.h>
 

@@ -18,7 +18,7 @@ struct TlsFixture : FrameFixture {
     const CertificateAndKey pair =
         issue_certificate(new_certificate_authority(), {"node1"}, 1).value();
     trust.fingerprint = parse_certificate(pair.certificate)->fingerprint;
-    thread.run([&] { access.tls.set_context(server_context(pair).value()); });
+    thread.run([&] { this->tls.set_context(server_context(pair).value()); });
   }
   absl::StatusOr<FrameClient> connect(int timeout_ms = 20000) {
     return FrameClient::connect("127.0.0.1", port, timeout_ms, {.tls = trust});

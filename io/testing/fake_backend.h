@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "io/net/backend.h"
+#include "core/node/base/backend.h"
 
 namespace vordb::io::testing {
 

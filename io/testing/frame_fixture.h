@@ -10,29 +10,28 @@
 #include <utility>
 
 #include "core/base/big_endian.h"
+#include "core/node/tcp/frame_server.h"
+#include "io/access/tls_acceptor.h"
 #include "io/net/listener.h"
-#include "io/tcp/frame_server.h"
 #include "io/testing/fake_backend.h"
 #include "io/testing/loopback.h"
-#include "io/testing/memory_log.h"
 #include "proto/client.pb.h"
 
 namespace vordb::io::testing {
 
 class FrameFixture {
  public:
-  explicit FrameFixture(const FrameServerOptions& options = {}, TlsAcceptorOptions tls = {})
-      : access(thread.loop, tls, audit) {
+  explicit FrameFixture(const FrameServerOptions& options = {}, TlsAcceptorOptions tls_options = {})
+      : tls(thread.loop.context, tls_options, audit) {
     server = std::make_unique<FrameServer>(thread.loop, backend, options, metrics, access);
     backend.deliver = [this](ClientId client, ClientReply reply) {
       return server->deliver(client, std::move(reply));
     };
     thread.run([this] {
       listener = std::make_unique<Listener>(
-          thread.loop,
-          std::vector<Listener::Target>{{&thread.loop, [this](boost::asio::ip::tcp::socket s) {
-                                           server->adopt(std::move(s));
-                                         }}});
+          thread.loop.context,
+          std::vector<Listener::Target>{
+              {&thread.loop.context, [this](StreamPtr s) { server->adopt(std::move(s)); }}});
       REQUIRE(listener->listen("127.0.0.1", 0).ok());
       port = listener->port();
     });
@@ -55,10 +54,12 @@ class FrameFixture {
 
   FakeBackend backend;
   ShardMetrics metrics;
-  MemoryLog log;
-  AuditLog audit{log.logger};
   LoopThread thread;
-  ClientAccess access;
+  MemoryLog& log = thread.log;
+  AuditLog audit{log.system};
+  TlsAcceptor tls;
+  NodeActivity activity{log.system};
+  ClientAccess access{audit, tls, activity};
   std::unique_ptr<FrameServer> server;
   std::unique_ptr<Listener> listener;
   uint16_t port = 0;

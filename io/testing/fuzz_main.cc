@@ -14,11 +14,12 @@
 #include <cstdlib>
 #include <fstream>
 
+#include "core/node/peer/peer_frames.h"
+#include "core/node/peer/peer_receiver.h"
+#include "core/node/redis/redis_server.h"
 #include "io/access/secret_file.h"
 #include "io/net/certificate.h"
-#include "io/peer/peer_frames.h"
-#include "io/peer/peer_receiver.h"
-#include "io/redis/redis_server.h"
+#include "io/peer/peer_security.h"
 #include "io/testing/frame_fixture.h"
 #include "io/testing/http_fixture.h"
 #include "proto/peer.pb.h"
@@ -36,8 +37,9 @@ constexpr uint8_t kInBatches = 4;  // add batch headers, since a fuzzer cannot g
 constexpr UserId kAnonymousId = 20;
 
 std::string port_name;
-boost::asio::io_context loop;
-const auto kSilentLog = std::make_shared<spdlog::logger>("fuzz");
+spdlog::logger silent_log("fuzz");
+HostSystem host_system(silent_log);
+AsioLoop loop(host_system);
 const google::protobuf::LogSilencer kSilentProtobuf;
 
 struct SocketPair {
@@ -56,17 +58,17 @@ struct SocketPair {
   }
 
   int client = -1;
-  tcp::socket node{loop};
+  tcp::socket node{loop.context};
 };
 
 template <typename Server>
 void send_input(Server& server, const std::vector<std::string>& parts) {
   SocketPair pair;
   const auto drain = [&] {
-    do loop.restart();
-    while (loop.poll() > 0 || !pair.received().empty());
+    while (loop.context.poll() > 0 || !pair.received().empty()) {
+    }
   };
-  server.adopt(std::move(pair.node));
+  server.adopt(std::make_unique<Socket>(std::move(pair.node)));
   for (const std::string& part : parts) {
     send(pair.client, part.data(), part.size(), MSG_NOSIGNAL);
     drain();
@@ -91,7 +93,7 @@ struct ClientPorts {
     configuration->epoch = kAnonymousId;
     if (mode & kWithAnonymous) configuration->users = {{kAnonymousId, "anonymous", {}, {}}};
     access.authenticator.set_configuration(configuration);
-    access.tls.set_context(mode & kWithTls ? certificate : nullptr);
+    tls.set_context(mode & kWithTls ? certificate : nullptr);
     node.last_change.request = 1;
     if (port_name == "--http") send_input(http, parts);
     if (port_name == "--frames") send_input(frames, parts);
@@ -109,27 +111,33 @@ struct ClientPorts {
 
   const TlsContext certificate =
       *server_context(*issue_certificate(new_certificate_authority(), {"n"}, 1));
-  AuditLog audit{*kSilentLog};
-  ClientAccess access{loop, {}, audit};
+  AuditLog audit{host_system};
+  TlsAcceptor tls{loop.context, {}, audit};
+  NodeActivity activity{host_system};
+  ClientAccess access{audit, tls, activity};
+  NodePlatform platform;
   testing::FakeBackend backend;
   testing::FakeNodeAdmin node;
   ShardMetrics metrics;
   HttpServer http{loop, backend, node, {}, metrics, access};
   FrameServer frames{loop, backend, {}, metrics, access};
-  RedisServer redis{loop, backend, {}, metrics, access, std::make_shared<RedisNodeState>("0", "n")};
+  RedisServer redis{loop,   backend,
+                    {},     metrics,
+                    access, std::make_shared<RedisNodeState>("0", "n", host_system, platform)};
 };
 
 struct PeerPort {
   explicit PeerPort(bool with_secret) {
-    if (with_secret) shared->security.set_secrets({new_secret()});
+    if (with_secret) security.set_secrets({new_secret()});
   }
   void on_message() const {
     VORDB_ASSERT(!shared->security.is_enabled(),
                  "a secured node must not accept messages from a non-member");
   }
 
+  PeerSecurity security;
   std::shared_ptr<SharedPeerState> shared =
-      std::make_shared<SharedPeerState>(PeerOptions{}, "n", kSilentLog);
+      std::make_shared<SharedPeerState>(PeerOptions{}, "n", host_system, security);
   PeerReceiver receiver{
       loop, shared, {1, [this](uint16_t, ReceivedMessage&) { on_message(); }, [] {}}};
 };
@@ -151,10 +159,10 @@ std::string client_hello() {
   Socket socket(std::move(pair.node));
   PeerSecurity security;
   security.set_secrets({new_secret()});
-  security.encrypt(socket, TlsRole::kClient);
-  socket.async_handshake([](Socket::Error, size_t) {});
+  security.encrypt(socket, /*is_client=*/true);
+  socket.handshake([](StreamResult, size_t) {});
   socket.close();
-  loop.poll();
+  loop.context.poll();
   return pair.received();
 }
 

@@ -11,11 +11,11 @@
 #include <utility>
 #include <vector>
 
-#include "io/http/http_server.h"
+#include "core/node/http/http_server.h"
+#include "io/access/tls_acceptor.h"
 #include "io/net/listener.h"
 #include "io/testing/fake_backend.h"
 #include "io/testing/loopback.h"
-#include "io/testing/memory_log.h"
 
 namespace vordb::io::testing {
 
@@ -71,18 +71,17 @@ class FakeNodeAdmin : public NodeAdmin {
 
 class HttpFixture {
  public:
-  explicit HttpFixture(const HttpServerOptions& options = {}, TlsAcceptorOptions tls = {})
-      : access(thread.loop, tls, audit) {
+  explicit HttpFixture(const HttpServerOptions& options = {}, TlsAcceptorOptions tls_options = {})
+      : tls(thread.loop.context, tls_options, audit) {
     server = std::make_unique<HttpServer>(thread.loop, backend, node, options, metrics, access);
     backend.deliver = [this](ClientId client, ClientReply reply) {
       return server->deliver(client, std::move(reply));
     };
     thread.run([this] {
       listener = std::make_unique<Listener>(
-          thread.loop,
-          std::vector<Listener::Target>{{&thread.loop, [this](boost::asio::ip::tcp::socket s) {
-                                           server->adopt(std::move(s));
-                                         }}});
+          thread.loop.context,
+          std::vector<Listener::Target>{
+              {&thread.loop.context, [this](StreamPtr s) { server->adopt(std::move(s)); }}});
       REQUIRE(listener->listen("127.0.0.1", 0).ok());
       port = listener->port();
     });
@@ -109,10 +108,12 @@ class HttpFixture {
   FakeBackend backend;
   FakeNodeAdmin node;
   ShardMetrics metrics;
-  MemoryLog log;
-  AuditLog audit{log.logger};
   LoopThread thread;
-  ClientAccess access;
+  MemoryLog& log = thread.log;
+  AuditLog audit{log.system};
+  TlsAcceptor tls;
+  NodeActivity activity{log.system};
+  ClientAccess access{audit, tls, activity};
   std::unique_ptr<HttpServer> server;
   std::unique_ptr<Listener> listener;
   uint16_t port = 0;

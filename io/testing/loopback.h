@@ -15,19 +15,20 @@
 #include <thread>
 #include <utility>
 
-#include "io/net/asio.h"
+#include "io/net/asio_loop.h"
+#include "io/testing/memory_log.h"
 
 namespace vordb::io::testing {
 
 class LoopThread {
  public:
-  LoopThread() : work_guard_(boost::asio::make_work_guard(loop)), thread_([this] { loop.run(); }) {}
+  LoopThread() : thread_([this] { loop.context.run(); }) {}
   ~LoopThread() { stop(); }
 
   // Runs `task` on the loop's thread and waits for it.
   void run(std::function<void()> task) {
     std::promise<void> done;
-    boost::asio::post(loop, [&] {
+    loop.post([&] {
       task();
       done.set_value();
     });
@@ -42,14 +43,14 @@ class LoopThread {
   }
 
   void stop() {
-    loop.stop();
+    loop.context.stop();
     if (thread_.joinable()) thread_.join();
   }
 
-  boost::asio::io_context loop;
+  MemoryLog log;
+  AsioLoop loop{log.system};
 
  private:
-  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_guard_;
   std::thread thread_;
 };
 

@@ -9,6 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "io/node/host_system.h"
+
 namespace vordb::io::testing {
 
 struct MemoryLog {
@@ -23,6 +25,7 @@ struct MemoryLog {
   std::shared_ptr<spdlog::sinks::ringbuffer_sink_mt> sink =
       std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(100);
   spdlog::logger logger{"test", sink};
+  HostSystem system{logger};
 };
 
 }  // namespace vordb::io::testing

@@ -3,8 +3,6 @@
 #pragma once
 
 #include <doctest/doctest.h>
-#include <spdlog/sinks/null_sink.h>
-#include <spdlog/spdlog.h>
 
 #include <memory>
 #include <string>
@@ -12,20 +10,20 @@
 #include <vector>
 
 #include "core/base/big_endian.h"
+#include "core/node/peer/peer_frames.h"
+#include "core/node/peer/peer_link_pool.h"
+#include "core/node/peer/peer_receiver.h"
 #include "io/net/listener.h"
-#include "io/peer/peer_frames.h"
-#include "io/peer/peer_link_pool.h"
-#include "io/peer/peer_receiver.h"
+#include "io/peer/peer_security.h"
 #include "io/testing/loopback.h"
 #include "proto/peer.pb.h"
 
 namespace vordb::io::testing {
 
 inline std::shared_ptr<SharedPeerState> make_peer_state(const std::string& node_id, NodeNumber node,
-                                                        const PeerOptions& options = {}) {
-  auto logger =
-      std::make_shared<spdlog::logger>(node_id, std::make_shared<spdlog::sinks::null_sink_mt>());
-  auto shared = std::make_shared<SharedPeerState>(options, node_id, std::move(logger));
+                                                        const PeerOptions& options, System& system,
+                                                        const PeerSecurity& security) {
+  auto shared = std::make_shared<SharedPeerState>(options, node_id, system, security);
   PeerIdentity identity;
   identity.node_id = node_id;
   identity.node = node;
@@ -46,7 +44,7 @@ class TestReceiver {
 
   explicit TestReceiver(const PeerOptions& options = {}, uint16_t listen_port = 0,
                         const char* host = "127.0.0.1")
-      : shared(make_peer_state("node2", 2, options)) {
+      : shared(make_peer_state("node2", 2, options, thread.loop.system, security)) {
     receiver = std::make_unique<PeerReceiver>(
         thread.loop, shared,
         PeerReceiver::Routes{3,
@@ -57,10 +55,9 @@ class TestReceiver {
                              [this] { ++batches; }});
     thread.run([&] {
       listener = std::make_unique<Listener>(
-          thread.loop,
-          std::vector<Listener::Target>{{&thread.loop, [this](boost::asio::ip::tcp::socket s) {
-                                           receiver->adopt(std::move(s));
-                                         }}});
+          thread.loop.context,
+          std::vector<Listener::Target>{
+              {&thread.loop.context, [this](StreamPtr s) { receiver->adopt(std::move(s)); }}});
       REQUIRE(listener->listen(host, listen_port).ok());
       port = listener->port();
     });
@@ -89,11 +86,12 @@ class TestReceiver {
     return true;
   }
 
+  PeerSecurity security;
+  LoopThread thread;
   std::shared_ptr<SharedPeerState> shared;
   std::vector<RecordedMessage> recorded_messages;
   size_t batches = 0;
   uint16_t port = 0;
-  LoopThread thread;
   std::unique_ptr<PeerReceiver> receiver;
   std::unique_ptr<Listener> listener;
 };
@@ -102,7 +100,7 @@ class TestReceiver {
 class TestSender {
  public:
   explicit TestSender(const PeerOptions& options = {})
-      : shared(make_peer_state("node1", 1, options)) {
+      : shared(make_peer_state("node1", 1, options, thread.loop.system, security)) {
     links = std::make_unique<PeerLinkPool>(shared);
     links->attach({&thread.loop});
   }
@@ -117,8 +115,9 @@ class TestSender {
     links->link(address)->send(to, std::move(payload), 1);
   }
 
-  std::shared_ptr<SharedPeerState> shared;
+  PeerSecurity security;
   LoopThread thread;
+  std::shared_ptr<SharedPeerState> shared;
   std::unique_ptr<PeerLinkPool> links;
 };
 

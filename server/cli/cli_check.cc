@@ -1,5 +1,5 @@
 // The vordb-cli command `check`, which displays GET /admin/health. The node evaluates the rules
-// (io/health/cluster_health.h).
+// (core/node/admin/cluster_health.h).
 #include <fmt/format.h>
 #include <unistd.h>
 

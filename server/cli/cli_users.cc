@@ -95,10 +95,10 @@ int change_user(Cli& cli, const std::string& verb, const UserArguments& argument
   if (!arguments.secret_file.empty()) {
     const auto given = io::read_secrets(arguments.secret_file);
     if (!given.ok()) return report_usage_error(cli, given.status());
-    body["secret_sha256"] = absl::BytesToHexString(io::sha256(given->front()));
+    body["secret_sha256"] = absl::BytesToHexString(sha256(given->front()));
   } else if (verb == "rotate" || (verb == "create" && arguments.name != kAnonymousName)) {
     generated = io::new_secret();
-    body["secret_sha256"] = absl::BytesToHexString(io::sha256(generated));
+    body["secret_sha256"] = absl::BytesToHexString(sha256(generated));
   }
   Json response;
   const int status = cli_http_call(cli, "POST", "/admin/users/" + verb,

@@ -139,7 +139,7 @@ TEST_CASE("tls: 1000 concurrent handshakes succeed while 100 other connections s
   for (int i = 0; i < 1000; ++i) {
     io::Socket& client = connect();
     client.encrypt(context, io::TlsRole::kClient);
-    client.async_handshake([](io::Socket::Error error, size_t) { CHECK(!error); });
+    client.handshake([](StreamResult result, size_t) { CHECK(result == StreamResult::kOk); });
     // Let pending handshakes progress periodically, as independent clients would.
     if (i % 250 == 0) loop.poll();
     loop.restart();
