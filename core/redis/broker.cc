@@ -218,6 +218,7 @@ bool Broker::publish(std::string_view channel, std::string_view payload, Deliver
         drop(subscribers_.at(id), "matching its pattern takes too long");
     }
     slice.charge(glob.steps());
+    match_steps_ += uint64_t(glob.steps());
     ++next;
   }
   return true;

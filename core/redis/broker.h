@@ -72,6 +72,8 @@ class Broker {
                Slice& slice);
   // Drops the subscribers that may have been due a lost message from the time `published_us`.
   void record_loss(uint64_t published_us);
+  // The work of all deliveries so far, in steps of GlobMatcher.
+  uint64_t match_steps() const { return match_steps_; }
 
   // The subscribers of each channel or pattern that has any.
   using Topics = std::map<std::string, std::set<SubscriberId>, std::less<>>;
@@ -106,6 +108,7 @@ class Broker {
   SubscriberId last_id_ = 0;
   std::deque<SubscriberId> removed_;  // those that still have subscriptions
   std::array<Topics, 2> topics_;      // by SubscriptionKind
+  uint64_t match_steps_ = 0;
   uint64_t subscription_bytes_ = 0;
   uint64_t backlog_bytes_ = 0;  // a body counts once
 };

@@ -17,12 +17,12 @@ void AuditOracle::on_response(const Call& call, const ClientReply& reply) {
     return;
   }
   // A key may expire between two reads.
-  const bool expires = context_->ttl_ms(call) > 0 && first->key_exists != current.key_exists;
-  context_->findings->record_check(
+  const bool expires = context_.ttl_ms(call) > 0 && first->key_exists != current.key_exists;
+  context_.findings.record_check(
       Property::kFinalReadAgreement,
       first->node != current.node && (first->key_exists || current.key_exists));
   if (expires || (first->key_exists == current.key_exists && first->text == current.text)) return;
-  context_->findings->record_violation(
+  context_.findings.record_violation(
       Property::kFinalReadAgreement,
       name_of(call) + " returned " + (current.key_exists ? current.text : "nothing") +
           ", but node " + std::to_string(first->node) + " returned " +

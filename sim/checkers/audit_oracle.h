@@ -7,14 +7,12 @@
 #include <vector>
 
 #include "sim/checkers/oracle.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
 class AuditOracle {
  public:
   explicit AuditOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   // `call` must be a read of a whole key.
   void on_response(const Call& call, const ClientReply& reply);
@@ -26,7 +24,7 @@ class AuditOracle {
     bool key_exists;
   };
 
-  BoundRef<OracleContext> context_;
+  OracleContext& context_;
   std::vector<std::vector<std::optional<FirstResult>>> keys_;
 };
 

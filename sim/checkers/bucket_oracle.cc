@@ -23,12 +23,12 @@ void BucketOracle::on_begin(const Call& call) {
 // In a cluster, a node may respond from a stale bucket table, so the span starts at the last step
 // up to which all changes have propagated.
 Span BucketOracle::visible_span(const Call& call) const {
-  if (context_->is_single_node()) return call.span;
-  return {std::min(call.span.begin, context_->table_propagation_step), call.span.end};
+  if (context_.is_single_node()) return call.span;
+  return {std::min(call.span.begin, context_.table_propagation_step), call.span.end};
 }
 
 bool BucketOracle::may_have_changed(const Call& call) const {
-  return !context_->keyspace.bucket(call.bucket).is_default &&
+  return !context_.keyspace.bucket(call.bucket).is_default &&
          buckets_[call.bucket].may_observe(false, visible_span(call));
 }
 
@@ -40,9 +40,9 @@ void BucketOracle::on_response(const Call& call, const ClientReply& reply) {
     case Operation::kDeleteBucket: {
       // A successful delete implies that the bucket existed, and a create that it did not.
       const bool found = call.operation == Operation::kDeleteBucket;
-      context_->findings->record_check(Property::kBucketPresence, presence.is_known_state(found));
-      if (!context_->losses[call.bucket].is_excused && !presence.may_observe(found, call.span))
-        context_->findings->record_violation(
+      context_.findings.record_check(Property::kBucketPresence, presence.is_known_state(found));
+      if (!context_.losses[call.bucket].is_excused && !presence.may_observe(found, call.span))
+        context_.findings.record_violation(
             Property::kBucketPresence,
             "bucket " + std::to_string(call.bucket) + ": call " + std::to_string(call.id) +
                 (found ? " succeeded in deleting it, but it did not exist"
@@ -56,17 +56,17 @@ void BucketOracle::on_response(const Call& call, const ClientReply& reply) {
       break;
     case Operation::kListBuckets:
       for (uint32_t bucket = 0; bucket < buckets_.size(); ++bucket) {
-        const BucketConfig& config = context_->keyspace.bucket(bucket).config;
+        const BucketConfig& config = context_.keyspace.bucket(bucket).config;
         const auto found =
             std::find_if(reply.buckets.begin(), reply.buckets.end(),
                          [&](const BucketConfig& c) { return c.name == config.name; });
-        if (context_->keyspace.bucket(bucket).is_default) continue;
+        if (context_.keyspace.bucket(bucket).is_default) continue;
         // AccessOracle checks which buckets are hidden from a user.
         if (found == reply.buckets.end() && call.user != kAdminUser) continue;
         observe(call, bucket, found != reply.buckets.end());
         if (found != reply.buckets.end() && !(*found == config) &&
-            !context_->keyspace.bucket(bucket).change_quorums)
-          context_->findings->record_violation(
+            !context_.keyspace.bucket(bucket).change_quorums)
+          context_.findings.record_violation(
               Property::kBucketPresence,
               "bucket " + config.name + " is listed with the wrong settings");
       }
@@ -88,27 +88,27 @@ void BucketOracle::on_indeterminate(const Call& call, Step end) {
 }
 
 void BucketOracle::check_data_call(const Call& call, bool present) {
-  const WorkloadBucket& plan = context_->keyspace.bucket(call.bucket);
+  const WorkloadBucket& plan = context_.keyspace.bucket(call.bucket);
   if (plan.is_default) {
     if (!present)
-      context_->findings->record_violation(Property::kBucketPresence,
-                                           "default bucket " + plan.config.name + " is missing");
+      context_.findings.record_violation(Property::kBucketPresence,
+                                         "default bucket " + plan.config.name + " is missing");
     return;
   }
   if (plan.recreate_during_run && !call.is_mutation())
-    context_->findings->record_check(Property::kBucketNoResurrection, was_dropped_[call.bucket]);
+    context_.findings.record_check(Property::kBucketNoResurrection, was_dropped_[call.bucket]);
   observe(call, call.bucket, present);
 }
 
 void BucketOracle::observe(const Call& call, uint32_t bucket, bool present) {
   // The client has abandoned the call, and the history needed to check it may be pruned.
-  if (call.span.begin < context_->horizon) return;
-  if (context_->losses[bucket].is_excused)
-    return context_->findings->record_excuse(Property::kBucketPresence);
+  if (call.span.begin < context_.horizon) return;
+  if (context_.losses[bucket].is_excused)
+    return context_.findings.record_excuse(Property::kBucketPresence);
   PresenceModel& presence = buckets_[bucket];
   prune(presence);
-  context_->findings->record_check(Property::kBucketPresence, presence.is_known_state(present));
-  if (context_->is_single_node()) {
+  context_.findings.record_check(Property::kBucketPresence, presence.is_known_state(present));
+  if (context_.is_single_node()) {
     // The shards of a node apply a change one after another, and all do so before the response.
     // Until then, one shard may expose the change while another still does not.
     const bool everywhere = changes_bucket_table(call.operation) || !presence.has_write_in_flight();
@@ -118,17 +118,17 @@ void BucketOracle::observe(const Call& call, uint32_t bucket, bool present) {
   } else if (presence.may_observe(present, visible_span(call))) {
     return;  // a possibly stale observation is not recorded as evidence
   }
-  context_->findings->record_violation(
-      Property::kBucketPresence, "bucket " + context_->keyspace.bucket(bucket).config.name +
-                                     " is " + (present ? "present" : "missing") + " for call " +
+  context_.findings.record_violation(
+      Property::kBucketPresence, "bucket " + context_.keyspace.bucket(bucket).config.name + " is " +
+                                     (present ? "present" : "missing") + " for call " +
                                      std::to_string(call.id) + " (" + to_string(call.operation) +
                                      ") by client " + std::to_string(call.client));
 }
 
 void BucketOracle::prune(PresenceModel& presence) {
-  presence.prune_before(context_->is_single_node()
-                            ? context_->horizon
-                            : std::min(context_->horizon, context_->table_propagation_step));
+  presence.prune_before(context_.is_single_node()
+                            ? context_.horizon
+                            : std::min(context_.horizon, context_.table_propagation_step));
 }
 
 void BucketOracle::on_tick(Step step, uint64_t now_us, bool quiescent) {
@@ -141,10 +141,10 @@ void BucketOracle::on_tick(Step step, uint64_t now_us, bool quiescent) {
 }
 
 void BucketOracle::mark_propagated(Step cutoff, Step now) {
-  context_->table_propagation_step = std::max(context_->table_propagation_step, cutoff);
-  for (OracleContext::BucketLossState& losses : context_->losses) {
+  context_.table_propagation_step = std::max(context_.table_propagation_step, cutoff);
+  for (OracleContext::BucketLossState& losses : context_.losses) {
     if (losses.drop_propagation_step == kNever && losses.drops_in_flight == 0 &&
-        losses.last_drop_end <= context_->table_propagation_step)
+        losses.last_drop_end <= context_.table_propagation_step)
       losses.drop_propagation_step = now;
   }
 }

@@ -14,14 +14,12 @@
 
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/presence_model.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
 class BucketOracle {
  public:
   explicit BucketOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call);
   void on_response(const Call& call, const ClientReply& reply);
@@ -50,7 +48,7 @@ class BucketOracle {
   void observe(const Call& call, uint32_t bucket, bool present);
   void prune(PresenceModel& presence);
 
-  BoundRef<OracleContext> context_;
+  OracleContext& context_;
   std::vector<PresenceModel> buckets_;
   std::vector<bool> was_dropped_;     // per bucket: deleted at least once
   std::deque<Tick> quiescent_ticks_;  // ticks of the current fault-free period

@@ -9,15 +9,12 @@
 
 #include "core/cluster/config/configuration.h"
 #include "sim/checkers/findings.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
 class ConfigurationOracle {
  public:
   explicit ConfigurationOracle(Findings& findings) : findings_(findings) {}
-  // Rebinds a copy of this object to the findings of the copied simulation.
-  void attach(Findings& findings) { findings_.bind(findings); }
 
   // Records that a shard of `machine` has switched from epoch `previous_epoch` to `configuration`.
   void on_configuration(uint32_t machine, uint64_t previous_epoch,
@@ -29,7 +26,7 @@ class ConfigurationOracle {
     uint32_t machine = 0;
   };
 
-  BoundRef<Findings> findings_;
+  Findings& findings_;
   // By cluster and epoch. A node that is forced to continue alone forms a new cluster.
   std::map<std::pair<uint64_t, uint64_t>, FirstUse> first_uses_;
 };

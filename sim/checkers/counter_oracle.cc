@@ -8,7 +8,7 @@ CounterOracle::CounterOracle(OracleContext& context) : context_(context) {
 }
 
 uint64_t CounterOracle::ttl_ms(const Call& call) const {
-  return context_->keyspace.bucket(call.bucket).config.ttl_seconds * 1000;
+  return context_.keyspace.bucket(call.bucket).config.ttl_seconds * 1000;
 }
 
 void CounterOracle::on_begin(const Call& call) {
@@ -16,7 +16,7 @@ void CounterOracle::on_begin(const Call& call) {
   Key& key = key_of(call);
   if (ttl_ms(call) > 0 && key.expiry.is_certainly_expired(call.clock_bounds)) {
     key.expiry.on_mutation_begin_after_expiry(call.id, call.span.begin);
-    context_->findings->record_check(Property::kCounterExpiry, true);
+    context_.findings.record_check(Property::kCounterExpiry, true);
   } else {
     key.expiry.on_mutation_begin(call.id);
   }
@@ -39,7 +39,7 @@ void CounterOracle::on_response(const Call& call, const ClientReply& reply) {
 void CounterOracle::acknowledge(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
   const uint64_t ttl = ttl_ms(call);
-  key.model.prune_before(context_->horizon);
+  key.model.prune_before(context_.horizon);
   if (!key.expiry.may_have_found_expired(call.id, call.clock_bounds))
     key.model.cancel_purge(call.id);
   if (const auto gone = key.expiry.on_mutation_end(call.id)) key.model.on_cleared(*gone, true);
@@ -57,16 +57,16 @@ void CounterOracle::acknowledge(const Call& call, const ClientReply& reply) {
 
 void CounterOracle::read(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
-  Findings& findings = context_->findings;
-  key.model.prune_before(context_->horizon);
+  Findings& findings = context_.findings;
+  key.model.prune_before(context_.horizon);
   const bool found = reply.kind == ClientReply::Kind::kCounter;
-  const bool after_crash = context_->last_crash > 0 && key.last_write < context_->last_crash;
+  const bool after_crash = context_.last_crash > 0 && key.last_write < context_.last_crash;
   const bool known_absent = key.model.is_known_absent();
   findings.record_check(Property::kCounterSumValid, key.last_write > 0);
   findings.record_check(Property::kCounterDurability, after_crash && key.model.is_known_present());
   findings.record_check(Property::kCounterNoResurrection, known_absent);
   const bool via_other_node =
-      !context_->is_single_node() && key.last_write > 0 && key.last_node != call.node;
+      !context_.is_single_node() && key.last_write > 0 && key.last_node != call.node;
   findings.record_check(Property::kQuorumReadYourWrites, via_other_node);
   const std::string name = "counter: " + name_of(call);
   if (ttl_ms(call) > 0) {
@@ -78,15 +78,15 @@ void CounterOracle::read(const Call& call, const ClientReply& reply) {
       return;
     }
     if (!found && key.expiry.may_have_expired(call.clock_bounds)) {
-      if (!context_->is_single_node() && key.expiry.has_concurrent_renewal(call.span)) return;
+      if (!context_.is_single_node() && key.expiry.has_concurrent_renewal(call.span)) return;
       if (!key.model.may_be_absent(call.span)) key.model.on_cleared(call.span, false);
     }
   }
   const bool explained =
-      found ? key.model.check_read(reply.counter, call.span, !context_->is_single_node())
+      found ? key.model.check_read(reply.counter, call.span, !context_.is_single_node())
             : key.model.check_absent(call.span);
   if (explained) return;
-  const bool dropped = found && context_->dropped_since(call, key.last_write);
+  const bool dropped = found && context_.dropped_since(call, key.last_write);
   const Property property = via_other_node ? Property::kQuorumReadYourWrites
                             : dropped      ? Property::kBucketNoResurrection
                             : known_absent ? Property::kCounterNoResurrection
@@ -102,7 +102,7 @@ void CounterOracle::on_rejected(const Call& call) {
   Key& key = key_of(call);
   key.expiry.on_mutation_end(call.id);
   if (!key.model.on_rejected(call.id))
-    context_->findings->record_violation(
+    context_.findings.record_violation(
         Property::kCounterSumValid,
         "counter: " + name_of(call) + " was rejected, but a read included its increment");
   // The call may have started to purge an expired counter.

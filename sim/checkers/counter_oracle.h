@@ -7,14 +7,12 @@
 #include "sim/checkers/counter_model.h"
 #include "sim/checkers/key_expiry.h"
 #include "sim/checkers/oracle.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
 class CounterOracle : public Oracle {
  public:
   explicit CounterOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call) override;
   void on_response(const Call& call, const ClientReply& reply) override;
@@ -40,7 +38,7 @@ class CounterOracle : public Oracle {
   void acknowledge(const Call& call, const ClientReply& reply);
   void read(const Call& call, const ClientReply& reply);
 
-  BoundRef<OracleContext> context_;
+  OracleContext& context_;
   std::vector<std::vector<Key>> keys_;
 };
 

@@ -6,8 +6,8 @@ namespace vordb::sim {
 
 bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
                             const ErrorCauses& causes) const {
-  const WorkloadBucket& plan = context_->keyspace.bucket(call.bucket);
-  const bool alone = context_->is_single_node();
+  const WorkloadBucket& plan = context_.keyspace.bucket(call.bucket);
+  const bool alone = context_.is_single_node();
   const bool cluster_faulty =
       !alone && (causes.node_unreachable || causes.membership_changing || causes.non_member);
   // A node whose clock is far ahead of its peers rejects writes.
@@ -23,7 +23,7 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
                           : needs_both         ? std::max(w, r)
                           : call.is_mutation() ? w
                                                : r;
-  const bool is_damaged = context_->loss_of(call.bucket, call.key).is_damaged;
+  const bool is_damaged = context_.loss_of(call.bucket, call.key).is_damaged;
   switch (error.code) {
     case ErrorCode::kBucketNotFound:
       return plan.recreate_during_run || call.operation == Operation::kCreateBucket ||
@@ -33,10 +33,10 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
     // The quorum exceeds the number of existing or reachable nodes, or a disk is unresponsive.
     // Requests may also time out while a process is paused.
     case ErrorCode::kUnavailable:
-      return needed > std::min(context_->shape.nodes, causes.site_size) ||
+      return needed > std::min(context_.shape.nodes, causes.site_size) ||
              (causes.site_lag && !call.context.empty()) || causes.corruption ||
              causes.node_starting || causes.stall || causes.overload || cluster_faulty || ahead ||
-             raced_with_drop || context_->may_have_stale_table(call) || is_damaged ||
+             raced_with_drop || context_.may_have_stale_table(call) || is_damaged ||
              (causes.transfer_backoff && error.outcome == Outcome::kRejected);
     case ErrorCode::kBadRequest:
       return call.is_context_tampered || (causes.forced_recovery && !call.context.empty()) ||
@@ -49,7 +49,8 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
       return plan.config.ttl_seconds > 0;
     case ErrorCode::kNotReady:
       return causes.node_starting || cluster_faulty || ahead;
-    case ErrorCode::kForbidden:  // checked by AccessOracle
+    case ErrorCode::kForbidden:        // checked by AccessOracle
+    case ErrorCode::kUnauthenticated:  // and by BinaryClients
       return call.user != kAdminUser;
     default:
       return false;
@@ -58,9 +59,9 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
 
 void ErrorOracle::on_response(const Call& call, const ClientError& error,
                               const ErrorCauses& causes) {
-  context_->findings->record_check(Property::kErrorsHaveCause, true);
+  context_.findings.record_check(Property::kErrorsHaveCause, true);
   if (has_cause(call, error, causes)) return;
-  context_->findings->record_violation(
+  context_.findings.record_violation(
       Property::kErrorsHaveCause,
       std::string("call ") + std::to_string(call.id) + " (" + to_string(call.operation) +
           ") failed although no fault explains the error: " + http_error_code(error.code) + ", " +

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include "sim/checkers/oracle.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
@@ -31,14 +30,13 @@ struct ErrorCauses {
 class ErrorOracle {
  public:
   explicit ErrorOracle(OracleContext& context) : context_(context) {}
-  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_response(const Call& call, const ClientError& error, const ErrorCauses& causes);
 
  private:
   bool has_cause(const Call& call, const ClientError& error, const ErrorCauses& causes) const;
 
-  BoundRef<OracleContext> context_;
+  OracleContext& context_;
 };
 
 }  // namespace vordb::sim

@@ -81,6 +81,12 @@ constexpr const char* kPropertyNames[kPropertyCount] = {"register_no_phantom_val
                                                         "partitions_writable",
                                                         "loss_reported",
                                                         "expired_values_freed",
+                                                        "ready_serves",
+                                                        "health_accurate",
+                                                        "lag_bounds_truth",
+                                                        "scrub_accurate",
+                                                        "connection_limits",
+                                                        "turns_bounded",
                                                         "timeline_expectations",
                                                         "timeline_steps_run",
                                                         "canary"};

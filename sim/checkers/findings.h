@@ -88,6 +88,12 @@ enum class Property : uint8_t {
   kPartitionsWritable,
   kLossReported,        // H6
   kExpiredValuesFreed,  // D26
+  kReadyServes,
+  kHealthAccurate,
+  kLagBoundsTruth,
+  kScrubAccurate,
+  kConnectionLimits,
+  kTurnsBounded,
   kTimelineExpectations,
   kTimelineStepsRun,
   kCanary,  // fails on purpose, to test failure reporting

@@ -59,21 +59,6 @@ struct OracleDispatcher::Impl {
         timestamps(context),
         errors(context) {}
 
-  void attach(Findings& findings) {
-    context.findings.bind(findings);
-    registers.attach(context);
-    sets.attach(context);
-    counters.attach(context);
-    weak_registers.attach(context);
-    weak_sets.attach(context);
-    weak_counters.attach(context);
-    removals.attach(context);
-    audit.attach(context);
-    buckets.attach(context);
-    timestamps.attach(context);
-    errors.attach(context);
-  }
-
   Oracle& oracle_for(uint32_t bucket) {
     const bool is_strict = context.is_strict(bucket);
     switch (context.keyspace.bucket(bucket).config.type) {
@@ -108,11 +93,10 @@ struct OracleDispatcher::Impl {
     const OracleContext::KeyLossState loss = context.loss_of(call.bucket, call.key);
     if (call.is_mutation()) return;
     if (call.is_audit && (loss.is_excused || loss.has_lost_writes))
-      context.findings->record_excuse(Property::kFinalNoLostWrites);
+      context.findings.record_excuse(Property::kFinalNoLostWrites);
     if (!loss.is_excused) return;
-    context.findings->record_excuse(context.is_strict(call.bucket)
-                                        ? Property::kQuorumReadYourWrites
-                                        : Property::kWeakNoPhantomValues);
+    context.findings.record_excuse(context.is_strict(call.bucket) ? Property::kQuorumReadYourWrites
+                                                                  : Property::kWeakNoPhantomValues);
   }
 
   void record_table_change(const Call& call, Step step) {
@@ -151,11 +135,6 @@ struct OracleDispatcher::Impl {
 OracleDispatcher::OracleDispatcher(const WorkloadKeyspace& keyspace, Findings& findings,
                                    ClusterShape shape)
     : impl_(std::make_unique<Impl>(keyspace, findings, shape)) {}
-OracleDispatcher::OracleDispatcher(const OracleDispatcher& other)
-    : impl_(std::make_unique<Impl>(*other.impl_)) {}
-OracleDispatcher::OracleDispatcher(OracleDispatcher&&) noexcept = default;
-void OracleDispatcher::attach(Findings& findings) { impl_->attach(findings); }
-
 OracleDispatcher::~OracleDispatcher() = default;
 
 void OracleDispatcher::on_begin(const Call& call) {
@@ -199,7 +178,7 @@ void OracleDispatcher::on_response(const Call& call, const ClientReply& reply,
     impl_->on_bucket_drop_end(call, call.span.end);
   }
   if (!call.request_token.empty() && call.spans_crash)
-    impl_->context.findings->record_check(Property::kRetryIdempotent, true);
+    impl_->context.findings.record_check(Property::kRetryIdempotent, true);
 }
 
 void OracleDispatcher::on_attempt_failed(const Call& call, const ClientError& error,

@@ -22,7 +22,6 @@
 #include "sim/checkers/call.h"
 #include "sim/checkers/findings.h"
 #include "sim/checkers/workload_keyspace.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
@@ -53,7 +52,7 @@ struct OracleContext {
   OracleContext(const WorkloadKeyspace& workload, Findings& results, ClusterShape cluster);
 
   const WorkloadKeyspace& keyspace;
-  BoundRef<Findings> findings;
+  Findings& findings;
   const ClusterShape shape;
   Step last_crash = 0;  // the step at which a node last crashed
   // Whether the call being checked may have been forwarded to another owner, for example because
@@ -154,11 +153,7 @@ class OracleDispatcher {
  public:
   OracleDispatcher(const WorkloadKeyspace& keyspace, Findings& findings, ClusterShape shape = {});
   ~OracleDispatcher();
-  // A copy checks a copied simulation with the same keyspace. Call attach() before using it.
-  OracleDispatcher(const OracleDispatcher& other);
-  OracleDispatcher(OracleDispatcher&&) noexcept;
-  // Makes a copy report to the findings of the copied simulation.
-  void attach(Findings& findings);
+  OracleDispatcher(const OracleDispatcher&) = delete;
   OracleDispatcher& operator=(const OracleDispatcher&) = delete;
 
   void on_begin(const Call& call);

@@ -155,8 +155,7 @@ const char* describe_property(Property property) {
       return "If nodes only restart, upgrade, join and leave, no Redis command fails or falls "
              "back.";
     case Property::kRedisPublishOrder:
-      return "A node receives a connection's published messages at most once and in order, and "
-             "detects each loss.";
+      return "A subscriber that stays connected receives each published message once and in order.";
     case Property::kRedisSequential:
       return "A Redis key behaves as on a single server if it has one client and W+R > N, and once "
              "its conflicts are merged.";
@@ -173,6 +172,22 @@ const char* describe_property(Property property) {
              "away.";
     case Property::kLossReported:
       return "If writes were lost with a disk, the cluster reports a lost member.";
+    case Property::kReadyServes:
+      return "A node that reports that it is ready serves requests. One that is shutting down does "
+             "not report it, and a slow site makes no other site unready.";
+    case Property::kHealthAccurate:
+      return "The health check declares a restart safe only if all members are up, settled and "
+             "caught up, and it does so once the cluster has recovered.";
+    case Property::kLagBoundsTruth:
+      return "A node has all writes that another site made before the lag that the node reports.";
+    case Property::kScrubAccurate:
+      return "A scrub does not report a partition as verified while a record differs between its "
+             "replicas.";
+    case Property::kConnectionLimits:
+      return "A node keeps its limits on connections, idle time and buffer memory.";
+    case Property::kTurnsBounded:
+      return "Matching the patterns of subscribers never keeps a node from its other work for "
+             "long.";
     case Property::kTimelineExpectations:
       return "Each request in the scenario's timeline returns its expected result.";
     case Property::kTimelineStepsRun:

@@ -22,7 +22,7 @@ std::optional<RedisValue> take(std::string_view& input) {
   const std::optional<int64_t> number = parse_redis_integer(value.text);
   if (!number) return std::nullopt;
   if (value.type == ':') return value;
-  if (value.type == '$' && *number == -1) return RedisValue{};
+  if (*number == -1) return RedisValue{};
   const auto count = size_t(*number);
   if (count > input.size()) return std::nullopt;
   if (value.type == '$' && input.substr(count).starts_with("\r\n")) {
@@ -75,6 +75,13 @@ std::string describe_redis_command(RedisCommand command) {
 std::optional<RedisValue> RedisValue::parse(std::string_view encoded) {
   std::optional<RedisValue> value = resp::take(encoded);
   return encoded.empty() ? value : std::nullopt;
+}
+
+std::optional<RedisValue> RedisValue::take(std::string* input) {
+  std::string_view rest = *input;
+  std::optional<RedisValue> value = resp::take(rest);
+  if (value) input->erase(0, input->size() - rest.size());
+  return value;
 }
 
 bool RedisValue::matches(const RedisValue& actual) const {

@@ -34,6 +34,8 @@ struct RedisValue {
 
   // Returns nullopt unless `encoded` is exactly one well-formed reply.
   static std::optional<RedisValue> parse(std::string_view encoded);
+  // Removes the first reply from `input`. Returns nullopt if that is incomplete or malformed.
+  static std::optional<RedisValue> take(std::string* input);
   // Whether the reply is an error with this code, such as "WRONGTYPE".
   bool is_error(std::string_view code) const { return type == '-' && text.starts_with(code); }
   // Whether `actual` equals this expected reply. Errors are compared by their codes.

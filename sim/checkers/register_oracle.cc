@@ -11,7 +11,7 @@ RegisterOracle::RegisterOracle(OracleContext& context) : context_(context) {
 
 RegisterModel::ExpiryBounds RegisterOracle::expiry_bounds(const Call& call,
                                                           const ClientReply* reply) const {
-  const uint64_t ttl_ms = context_->keyspace.bucket(call.bucket).config.ttl_seconds * 1000;
+  const uint64_t ttl_ms = context_.keyspace.bucket(call.bucket).config.ttl_seconds * 1000;
   if (ttl_ms == 0) return {};
   if (reply != nullptr)
     return {call.expiry_ms(reply->timestamp_ms, ttl_ms),
@@ -30,7 +30,7 @@ void RegisterOracle::on_begin(const Call& call) {
 }
 
 void RegisterOracle::on_response(const Call& call, const ClientReply& reply) {
-  key_of(call).model.prune_before(context_->horizon);
+  key_of(call).model.prune_before(context_.horizon);
   switch (call.operation) {
     case Operation::kPut:
     case Operation::kDelete:
@@ -50,13 +50,13 @@ void RegisterOracle::on_response(const Call& call, const ClientReply& reply) {
 Property RegisterOracle::violated_property(const Call& call, const Key& key,
                                            Property fallback) const {
   const bool via_other_node = key.last_write > 0 && key.last_node != call.node;
-  return via_other_node && !context_->is_single_node() ? Property::kQuorumReadYourWrites : fallback;
+  return via_other_node && !context_.is_single_node() ? Property::kQuorumReadYourWrites : fallback;
 }
 
 void RegisterOracle::record_checks(const Call& call, const Key& key) {
-  Findings& findings = context_->findings;
+  Findings& findings = context_.findings;
   const bool has_value = key.model.is_known_state(true);
-  const bool after_crash = context_->last_crash > 0 && key.last_write < context_->last_crash;
+  const bool after_crash = context_.last_crash > 0 && key.last_write < context_.last_crash;
   findings.record_check(Property::kRegisterLinearizable, key.last_write > 0);
   findings.record_check(Property::kQuorumReadYourWrites,
                         violated_property(call, key, Property::kRegisterLinearizable) !=
@@ -65,16 +65,16 @@ void RegisterOracle::record_checks(const Call& call, const Key& key) {
   findings.record_check(Property::kRegisterAtMostOnce, key.model.has_unknown_outcome());
   findings.record_check(Property::kRegisterNoResurrection,
                         key.last_write > 0 && key.model.is_known_state(false));
-  if (context_->keyspace.bucket(call.bucket).config.ttl_seconds > 0)
+  if (context_.keyspace.bucket(call.bucket).config.ttl_seconds > 0)
     findings.record_check(Property::kRegisterExpiry,
                           key.model.is_certainly_expired(call.clock_bounds));
 }
 
 void RegisterOracle::read_value(const Call& call, const ClientReply& reply) {
-  Findings& findings = context_->findings;
+  Findings& findings = context_.findings;
   Key& key = key_of(call);
   record_checks(call, key);
-  const auto writer = context_->keyspace.writer_of(call.bucket, call.key, reply.value);
+  const auto writer = context_.keyspace.writer_of(call.bucket, call.key, reply.value);
   findings.record_check(Property::kRegisterNoPhantomValues, true);
   if (!writer.has_value()) {
     findings.record_violation(Property::kRegisterNoPhantomValues,
@@ -82,7 +82,7 @@ void RegisterOracle::read_value(const Call& call, const ClientReply& reply) {
     return;
   }
   const bool deleted = key.model.is_known_state(false);
-  const bool dropped = context_->dropped_since(call, key.last_write);
+  const bool dropped = context_.dropped_since(call, key.last_write);
   const std::string prefix = name_of(call) + " read the value of call " + std::to_string(*writer);
   switch (key.model.check_read(*writer, call.span, call.clock_bounds)) {
     case RegisterModel::Verdict::kNeverWritten:
@@ -115,8 +115,8 @@ void RegisterOracle::read_absent(const Call& call) {
   Key& key = key_of(call);
   record_checks(call, key);
   if (key.model.check_absent(call.span, call.clock_bounds) == RegisterModel::Verdict::kOk) return;
-  const bool after_crash = context_->last_crash > 0 && key.last_write < context_->last_crash;
-  context_->findings->record_violation(
+  const bool after_crash = context_.last_crash > 0 && key.last_write < context_.last_crash;
+  context_.findings.record_violation(
       violated_property(
           call, key, after_crash ? Property::kRegisterDurability : Property::kRegisterLinearizable),
       name_of(call) + " found nothing, but an acknowledged value must exist at time " +
@@ -127,8 +127,8 @@ void RegisterOracle::read_absent(const Call& call) {
 void RegisterOracle::on_rejected(const Call& call) {
   if (!call.is_mutation()) return;
   if (!key_of(call).model.on_rejected(call.id))
-    context_->findings->record_violation(Property::kRegisterLinearizable,
-                                         name_of(call) + " was rejected, but its value was read");
+    context_.findings.record_violation(Property::kRegisterLinearizable,
+                                       name_of(call) + " was rejected, but its value was read");
 }
 
 void RegisterOracle::on_no_longer_queued(const Call& call, Step) {

@@ -6,14 +6,12 @@
 
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/register_model.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
 class RegisterOracle : public Oracle {
  public:
   explicit RegisterOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call) override;
   void on_response(const Call& call, const ClientReply& reply) override;
@@ -45,7 +43,7 @@ class RegisterOracle : public Oracle {
   void read_value(const Call& call, const ClientReply& reply);
   void read_absent(const Call& call);
 
-  BoundRef<OracleContext> context_;
+  OracleContext& context_;
   std::vector<std::vector<Key>> keys_;  // by bucket and key; empty for other types
 };
 

@@ -7,8 +7,8 @@
 namespace vordb::sim {
 
 RemovalOracle::Key* RemovalOracle::key_of(const Call& call) {
-  if (!row_of(call.operation).is_key_op || context_->is_strict(call.bucket) ||
-      context_->keyspace.bucket(call.bucket).recreate_during_run)
+  if (!row_of(call.operation).is_key_op || context_.is_strict(call.bucket) ||
+      context_.keyspace.bucket(call.bucket).recreate_during_run)
     return nullptr;
   Key& key = keys_[{call.bucket, call.key}];
   return key.is_tracked ? &key : nullptr;
@@ -54,7 +54,7 @@ void RemovalOracle::on_response(const Call& call, const ClientReply& reply) {
       mark_seen(*own, call);
     }
   } else if (reply.kind == ClientReply::Kind::kValue) {
-    const auto writer = context_->keyspace.writer_of(call.bucket, call.key, reply.value);
+    const auto writer = context_.keyspace.writer_of(call.bucket, call.key, reply.value);
     observe(call, select([&](const Write& write) { return write.call == writer; }), true);
   } else if (reply.kind == ClientReply::Kind::kMembers) {
     for (const std::string& name : reply.items)
@@ -83,9 +83,9 @@ void RemovalOracle::cancel_seen_writes(Key& key, const Call& call, const ClientR
     return;
   // An earlier attempt may have been executed through another node.
   if (call.attempts != 1) return;
-  const bool is_register = context_->keyspace.bucket(call.bucket).config.type == BucketType::kLww;
+  const bool is_register = context_.keyspace.bucket(call.bucket).config.type == BucketType::kLww;
   const Step valid_after =
-      std::max(last_crashes_[call.node], context_->loss_of(call.bucket, call.key).last_loss);
+      std::max(last_crashes_[call.node], context_.loss_of(call.bucket, call.key).last_loss);
   for (Write& write : key.writes) {
     const auto seen = write.seen.find(call.node);
     if (seen == write.seen.end() || seen->second.begin <= valid_after ||
@@ -94,9 +94,9 @@ void RemovalOracle::cancel_seen_writes(Key& key, const Call& call, const ClientR
       continue;
     write.cancelled_by = call.id;
     write.cancelled_at = call.span.begin;
-    context_->findings->record_check(Property::kNodeRemovalEffective, true);
+    context_.findings.record_check(Property::kNodeRemovalEffective, true);
     if (is_register && reply.timestamp_ms < write.timestamp_ms)
-      context_->findings->record_violation(
+      context_.findings.record_violation(
           Property::kNodeRemovalEffective,
           name_of(call) + " got a lower timestamp than the value of call " +
               std::to_string(write.call) + ", which its node had returned or acknowledged");
@@ -110,13 +110,13 @@ void RemovalOracle::observe(const Call& call, const std::vector<Write*>& candida
   }
   if (!call.is_audit || candidates.empty()) return;
   const auto is_cancelled = [&](const Write* write) {
-    return write->cancelled_at > context_->loss_of(call.bucket, call.key).last_loss;
+    return write->cancelled_at > context_.loss_of(call.bucket, call.key).last_loss;
   };
   const auto cancelled = std::find_if(candidates.begin(), candidates.end(), is_cancelled);
   if (cancelled == candidates.end() ||
       (!shows_all && !std::all_of(candidates.begin(), candidates.end(), is_cancelled)))
     return;
-  context_->findings->record_violation(
+  context_.findings.record_violation(
       Property::kNodeRemovalEffective,
       name_of(call) + " returned the write of call " + std::to_string((*cancelled)->call) +
           ", but call " + std::to_string((*cancelled)->cancelled_by) +

@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "sim/checkers/oracle.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
@@ -20,7 +19,6 @@ class RemovalOracle {
  public:
   explicit RemovalOracle(OracleContext& context)
       : context_(context), last_crashes_(context.shape.nodes) {}
-  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call);
   void on_response(const Call& call, const ClientReply& reply);
@@ -52,7 +50,7 @@ class RemovalOracle {
   // Checks a response that shows at least one of `candidates`, or all of them if `shows_all`.
   void observe(const Call& call, const std::vector<Write*>& candidates, bool shows_all);
 
-  BoundRef<OracleContext> context_;
+  OracleContext& context_;
   std::map<std::pair<uint32_t, uint32_t>, Key> keys_;  // by bucket and key
   std::vector<Step> last_crashes_;                     // by node
 };

@@ -14,12 +14,12 @@ SetOracle::SetOracle(OracleContext& context) : context_(context) {
 }
 
 uint64_t SetOracle::ttl_ms(const Call& call) const {
-  return context_->keyspace.bucket(call.bucket).config.ttl_seconds * 1000;
+  return context_.keyspace.bucket(call.bucket).config.ttl_seconds * 1000;
 }
 
 template <typename Visitor>
 void SetOracle::for_each_cleared(const Call& call, Key& key, Visitor&& visit) {
-  if (context_->is_single_node() || ttl_ms(call) == 0 || call.operation == Operation::kDelete)
+  if (context_.is_single_node() || ttl_ms(call) == 0 || call.operation == Operation::kDelete)
     return;
   for (uint32_t element = 0; element < key.elements.size(); ++element) {
     if (std::find(call.elements.begin(), call.elements.end(), element) == call.elements.end())
@@ -32,7 +32,7 @@ void SetOracle::on_begin(const Call& call) {
   Key& key = key_of(call);
   if (ttl_ms(call) > 0 && key.expiry.is_certainly_expired(call.clock_bounds)) {
     key.expiry.on_mutation_begin_after_expiry(call.id, call.span.begin);
-    context_->findings->record_check(Property::kSetExpiry, true);
+    context_.findings.record_check(Property::kSetExpiry, true);
   } else {
     key.expiry.on_mutation_begin(call.id);
   }
@@ -76,7 +76,7 @@ void SetOracle::acknowledge(const Call& call, const ClientReply& reply) {
   const std::vector<uint32_t>* context_elements =
       by_context && ttl == 0 ? call.context_elements.get() : nullptr;
   for_each_affected(call, key.elements, [&](Element& element) {
-    element.presence.prune_before(context_->horizon);
+    element.presence.prune_before(context_.horizon);
     const uint32_t index = uint32_t(&element - key.elements.data());
     if (context_elements &&
         !std::binary_search(context_elements->begin(), context_elements->end(), index)) {
@@ -87,7 +87,7 @@ void SetOracle::acknowledge(const Call& call, const ClientReply& reply) {
     if (by_context) {
       const Step before = call.span.begin - 1;
       const bool was_present = !element.presence.may_observe(false, {before, before});
-      context_->findings->record_check(Property::kSetObservedRemove, was_present);
+      context_.findings.record_check(Property::kSetObservedRemove, was_present);
     }
     element.presence.on_acknowledged(call.id, call.span, reach);
     element.was_ever_added |= !removes;
@@ -111,18 +111,18 @@ void SetOracle::check_page(const Call& call, const ClientReply& reply) {
 }
 
 void SetOracle::check_element(const Call& call, Key& key, uint32_t element_index, bool present) {
-  Findings& findings = context_->findings;
+  Findings& findings = context_.findings;
   Element& element = key.elements[element_index];
   PresenceModel& presence = element.presence;
-  presence.prune_before(context_->horizon);
+  presence.prune_before(context_.horizon);
   const bool known_present = presence.is_known_state(true);
   const bool known_removed = element.was_ever_added && presence.is_known_state(false);
   if (present) findings.record_check(Property::kSetNoPhantomElements, true);
   findings.record_check(Property::kSetNoLostAdds, known_present);
   findings.record_check(Property::kSetNoResurrection, known_removed);
   findings.record_check(Property::kQuorumReadYourWrites, differs_from_last_writer(call, key));
-  findings.record_check(Property::kSetDurability, known_present && context_->last_crash > 0 &&
-                                                      key.last_write < context_->last_crash);
+  findings.record_check(Property::kSetDurability, known_present && context_.last_crash > 0 &&
+                                                      key.last_write < context_.last_crash);
   if (ttl_ms(call) > 0) {
     const bool expired = key.expiry.is_certainly_expired(call.clock_bounds) &&
                          key.expiry.last_renewal_step() < call.span.begin;
@@ -133,7 +133,7 @@ void SetOracle::check_element(const Call& call, Key& key, uint32_t element_index
       return;
     }
     if (!present && key.expiry.may_have_expired(call.clock_bounds)) {
-      if (!context_->is_single_node() && key.expiry.has_concurrent_renewal(call.span)) return;
+      if (!context_.is_single_node() && key.expiry.has_concurrent_renewal(call.span)) return;
       if (!presence.may_observe(false, call.span)) presence.on_cleared(call.span, false);
     }
   }
@@ -142,14 +142,14 @@ void SetOracle::check_element(const Call& call, Key& key, uint32_t element_index
 
 // Whether the latest acknowledged write went through a different node than this read.
 bool SetOracle::differs_from_last_writer(const Call& call, const Key& key) const {
-  return !context_->is_single_node() && key.last_write > 0 && key.last_node != call.node;
+  return !context_.is_single_node() && key.last_write > 0 && key.last_node != call.node;
 }
 
 void SetOracle::report_violation(const Call& call, const Key& key, uint32_t element_index,
                                  bool present) {
   const Element& element = key.elements[element_index];
   const std::string name = describe_element(call, element_index);
-  Findings& findings = context_->findings;
+  Findings& findings = context_.findings;
   if (present && !element.was_ever_added) {
     findings.record_violation(Property::kSetNoPhantomElements,
                               name + " was returned, but no add of it was acknowledged");
@@ -159,14 +159,14 @@ void SetOracle::report_violation(const Call& call, const Key& key, uint32_t elem
                                   (present ? " was returned, but it was removed through node "
                                            : " is missing, but it was added through node ") +
                                   std::to_string(key.last_node));
-  } else if (present && context_->dropped_since(call, key.last_write)) {
+  } else if (present && context_.dropped_since(call, key.last_write)) {
     findings.record_violation(Property::kBucketNoResurrection,
                               name + " was returned, but its bucket was dropped");
   } else if (present) {
     findings.record_violation(element.was_removed_by_context ? Property::kSetObservedRemove
                                                              : Property::kSetNoResurrection,
                               name + " was returned, but it was removed");
-  } else if (context_->last_crash > 0 && key.last_write < context_->last_crash) {
+  } else if (context_.last_crash > 0 && key.last_write < context_.last_crash) {
     findings.record_violation(Property::kSetDurability,
                               name + " is missing, but its add was acknowledged before the crash");
   } else {

@@ -8,14 +8,12 @@
 #include "sim/checkers/key_expiry.h"
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/presence_model.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
 class SetOracle : public Oracle {
  public:
   explicit SetOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call) override;
   void on_response(const Call& call, const ClientReply& reply) override;
@@ -55,7 +53,7 @@ class SetOracle : public Oracle {
   bool differs_from_last_writer(const Call& call, const Key& key) const;
   void report_violation(const Call& call, const Key& key, uint32_t element_index, bool present);
 
-  BoundRef<OracleContext> context_;
+  OracleContext& context_;
   std::vector<std::vector<Key>> keys_;
 };
 

@@ -7,14 +7,12 @@
 
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/running_max.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
 class TimestampOracle {
  public:
   explicit TimestampOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_response(const Call& call, const ClientReply& reply);
 
@@ -28,7 +26,7 @@ class TimestampOracle {
   void check_monotonic(const Call& call, const ClientReply& reply,
                        RunningMax<uint64_t>& timestamps);
 
-  BoundRef<OracleContext> context_;
+  OracleContext& context_;
   std::vector<std::vector<Key>> keys_;
 };
 

@@ -43,9 +43,9 @@ void WeakCounterOracle::on_response(const Call& call, const ClientReply& reply) 
 
 void WeakCounterOracle::acknowledge(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
-  const uint64_t ttl = context_->ttl_ms(call);
-  const uint32_t node = context_->executing_node(call);
-  key.model.prune_before(context_->horizon);
+  const uint64_t ttl = context_.ttl_ms(call);
+  const uint32_t node = context_.executing_node(call);
+  key.model.prune_before(context_.horizon);
   key.expiry.on_mutation_end(call.id);
   key.expiry.on_possible_renewal(call.span.end, reply.timestamp_ms + ttl + 1);
   if (call.operation == Operation::kDelete) {
@@ -59,8 +59,8 @@ void WeakCounterOracle::acknowledge(const Call& call, const ClientReply& reply) 
   }
   key.oldest_ms = std::min(key.oldest_ms, reply.timestamp_ms);
   key.last_add_end = std::max(key.last_add_end, call.span.end);
-  key.model.on_add_acknowledged(amount_of(call), call.span, node, context_->shape.nodes,
-                                reply.timestamp_ms, !context_->may_be_lost(call));
+  key.model.on_add_acknowledged(amount_of(call), call.span, node, context_.shape.nodes,
+                                reply.timestamp_ms, !context_.may_be_lost(call));
 }
 
 // Sums the increments that the call's causal token covers and that no reset can have cleared.
@@ -74,10 +74,10 @@ Sum WeakCounterOracle::session_required_sum(const Call& call) const {
 }
 
 void WeakCounterOracle::read(const Call& call, const ClientReply& reply) {
-  Findings& findings = context_->findings;
+  Findings& findings = context_.findings;
   Key& key = key_of(call);
-  key.model.prune_before(context_->horizon);
-  if (reply.kind == ClientReply::Kind::kCounter && context_->ttl_ms(call) > 0) {
+  key.model.prune_before(context_.horizon);
+  if (reply.kind == ClientReply::Kind::kCounter && context_.ttl_ms(call) > 0) {
     findings.record_check(Property::kWeakExpiry, true);
     if (key.expiry.is_certainly_expired(call.clock_bounds) &&
         key.expiry.last_renewal_step() < call.span.begin)
@@ -85,7 +85,7 @@ void WeakCounterOracle::read(const Call& call, const ClientReply& reply) {
           Property::kWeakExpiry, "counter: " + name_of(call) + " was returned after it expired");
   }
   check(call, reply, {}, Property::kWeakNoPhantomValues);
-  const uint32_t node = context_->executing_node(call);
+  const uint32_t node = context_.executing_node(call);
   check(call, reply, key.model.added_before(call.span.begin, node), Property::kNodeReadYourWrites);
   if (call.guarantee != nullptr)
     check(call, reply, session_required_sum(call), Property::kSessionReadYourWrites);
@@ -102,17 +102,17 @@ void WeakCounterOracle::read(const Call& call, const ClientReply& reply) {
 void WeakCounterOracle::check(const Call& call, const ClientReply& reply, Sum required_sum,
                               Property property) {
   const Key& key = key_of(call);
-  const uint64_t ttl = context_->ttl_ms(call);
+  const uint64_t ttl = context_.ttl_ms(call);
   if (ttl > 0 && required_sum.calls > 0 &&
       required_sum.oldest_ms + ttl <= call.clock_bounds.high_ms)
     required_sum = Sum{};
   const bool found = reply.kind == ClientReply::Kind::kCounter;
-  context_->findings->record_check(
+  context_.findings.record_check(
       property, required_sum.calls > 0 || (found && property == Property::kWeakNoPhantomValues));
   const bool fits = found ? key.model.may_return(reply.counter, required_sum, call.is_audit)
                           : key.model.may_be_missing(required_sum);
   if (fits) return;
-  context_->findings->record_violation(
+  context_.findings.record_violation(
       property, "counter: " + name_of(call) +
                     (found ? " returned " + std::to_string(reply.counter) : " found nothing") +
                     "; it must include +" + std::to_string(required_sum.positive) + " and " +
@@ -140,7 +140,7 @@ void WeakCounterOracle::on_indeterminate(const Call& call, Step end) {
 void WeakCounterOracle::on_no_longer_queued(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_->ttl_ms(call));
+  key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_.ttl_ms(call));
   if (call.operation == Operation::kDelete) key.model.on_reset_drained(call.id, end);
 }
 
@@ -162,7 +162,7 @@ std::shared_ptr<const SessionGuarantee> WeakCounterOracle::implied_guarantee(
 }
 
 void WeakCounterOracle::on_possible_loss(uint32_t bucket, uint32_t key) {
-  keys_[bucket][key].model.on_possible_loss(context_->loss_of(bucket, key).last_loss);
+  keys_[bucket][key].model.on_possible_loss(context_.loss_of(bucket, key).last_loss);
 }
 
 void WeakCounterOracle::on_bucket_drop_begin(const Call& call) {
@@ -196,7 +196,7 @@ bool WeakCounterOracle::listing_may_include(const Call& call, uint32_t key_index
 bool WeakCounterOracle::listing_may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
   const Sum required_sum = key.model.added_before(call.span.begin);
-  const uint64_t ttl = context_->ttl_ms(call);
+  const uint64_t ttl = context_.ttl_ms(call);
   return required_sum.calls == 0 ||
          (ttl > 0 && required_sum.oldest_ms + ttl <= call.clock_bounds.high_ms);
 }

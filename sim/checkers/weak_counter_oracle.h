@@ -10,14 +10,12 @@
 #include "sim/checkers/key_expiry.h"
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/weak_counter.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
 class WeakCounterOracle : public Oracle {
  public:
   explicit WeakCounterOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call) override;
   void on_response(const Call& call, const ClientReply& reply) override;
@@ -51,7 +49,7 @@ class WeakCounterOracle : public Oracle {
   WeakCounter::Sum session_required_sum(const Call& call) const;
   void clear_required_sums(const Call& call, Step end);
 
-  BoundRef<OracleContext> context_;
+  OracleContext& context_;
   std::vector<std::vector<Key>> keys_;
 };
 

@@ -20,8 +20,8 @@ void WeakRegisterOracle::on_begin(const Call& call) {
 
 void WeakRegisterOracle::on_response(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
-  key.acked_writes.prune_before(context_->horizon);
-  for (RunningMax<AckedWrite>& node : key.by_node) node.prune_before(context_->horizon);
+  key.acked_writes.prune_before(context_.horizon);
+  for (RunningMax<AckedWrite>& node : key.by_node) node.prune_before(context_.horizon);
   if (call.is_mutation()) {
     acknowledge(call, reply);
   } else if (call.operation == Operation::kGet) {
@@ -32,21 +32,21 @@ void WeakRegisterOracle::on_response(const Call& call, const ClientReply& reply)
 void WeakRegisterOracle::acknowledge(const Call& call, const ClientReply& reply) {
   Key& key = key_of(call);
   key.model.on_acknowledged(call.id, call.span.end, reply.timestamp_ms);
-  if (context_->may_be_lost(call)) return;
+  if (context_.may_be_lost(call)) return;
   const AckedWrite required_write{reply.timestamp_ms, call.operation == Operation::kDelete};
   key.acked_writes.record(call.span.end, required_write);
-  const uint32_t node = context_->executing_node(call);
+  const uint32_t node = context_.executing_node(call);
   if (node == kNodeUnknown) return;
-  if (key.by_node.empty()) key.by_node.resize(context_->shape.nodes);
+  if (key.by_node.empty()) key.by_node.resize(context_.shape.nodes);
   key.by_node[node].record(call.span.end, required_write);
 }
 
 void WeakRegisterOracle::read(const Call& call, const ClientReply& reply) {
-  Findings& findings = context_->findings;
+  Findings& findings = context_.findings;
   Key& key = key_of(call);
   std::optional<uint64_t> writer;
   if (reply.kind == ClientReply::Kind::kValue) {
-    writer = context_->keyspace.writer_of(call.bucket, call.key, reply.value);
+    writer = context_.keyspace.writer_of(call.bucket, call.key, reply.value);
     findings.record_check(Property::kRegisterNoPhantomValues, true);
     if (!writer.has_value()) {
       findings.record_violation(Property::kRegisterNoPhantomValues,
@@ -57,7 +57,7 @@ void WeakRegisterOracle::read(const Call& call, const ClientReply& reply) {
   check(call, writer, {}, Property::kWeakNoPhantomValues);
   if (call.guarantee != nullptr)
     check(call, writer, {call.guarantee->timestamp_ms, false}, Property::kSessionReadYourWrites);
-  const uint32_t node = context_->executing_node(call);
+  const uint32_t node = context_.executing_node(call);
   if (node < key.by_node.size())
     check(call, writer, key.by_node[node].max_before(call.span.begin),
           Property::kNodeReadYourWrites);
@@ -69,9 +69,9 @@ void WeakRegisterOracle::read(const Call& call, const ClientReply& reply) {
 
 void WeakRegisterOracle::check(const Call& call, std::optional<uint64_t> writer,
                                AckedWrite required_write, Property property) {
-  Findings& findings = context_->findings;
+  Findings& findings = context_.findings;
   Key& key = key_of(call);
-  const uint64_t ttl = context_->ttl_ms(call);
+  const uint64_t ttl = context_.ttl_ms(call);
   findings.record_check(property, writer.has_value() ? property == Property::kWeakNoPhantomValues ||
                                                            required_write.timestamp_ms > 0
                                                      : required_write.timestamp_ms > 0);
@@ -101,8 +101,8 @@ void WeakRegisterOracle::check(const Call& call, std::optional<uint64_t> writer,
 
 void WeakRegisterOracle::on_rejected(const Call& call) {
   if (call.is_mutation() && !key_of(call).model.on_rejected(call.id))
-    context_->findings->record_violation(Property::kWeakNoPhantomValues,
-                                         name_of(call) + " was rejected, but its value was read");
+    context_.findings.record_violation(Property::kWeakNoPhantomValues,
+                                       name_of(call) + " was rejected, but its value was read");
 }
 
 void WeakRegisterOracle::on_indeterminate(const Call& call, Step) {
@@ -120,7 +120,7 @@ std::shared_ptr<const SessionGuarantee> WeakRegisterOracle::implied_guarantee(
   if (call.guarantee != nullptr) *guarantee = *call.guarantee;
   uint64_t seen = call.is_mutation() ? reply.timestamp_ms : 0;
   if (reply.kind == ClientReply::Kind::kValue) {
-    const auto writer = context_->keyspace.writer_of(call.bucket, call.key, reply.value);
+    const auto writer = context_.keyspace.writer_of(call.bucket, call.key, reply.value);
     if (writer.has_value()) seen = key_of(call).model.timestamp_of(*writer);
   }
   guarantee->timestamp_ms = std::max(guarantee->timestamp_ms, seen);
@@ -155,7 +155,7 @@ bool WeakRegisterOracle::listing_may_include(const Call& call, uint32_t key) con
 bool WeakRegisterOracle::listing_may_omit(const Call& call, uint32_t key_index) const {
   const Key& key = keys_[call.bucket][key_index];
   const AckedWrite newest = key.acked_writes.max_before(call.span.begin);
-  return newest.is_delete || key.model.check_absent(newest.timestamp_ms, context_->ttl_ms(call),
+  return newest.is_delete || key.model.check_absent(newest.timestamp_ms, context_.ttl_ms(call),
                                                     call.clock_bounds) == Verdict::kOk;
 }
 

@@ -10,14 +10,12 @@
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/running_max.h"
 #include "sim/checkers/weak_register.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
 class WeakRegisterOracle : public Oracle {
  public:
   explicit WeakRegisterOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call) override;
   void on_response(const Call& call, const ClientReply& reply) override;
@@ -55,7 +53,7 @@ class WeakRegisterOracle : public Oracle {
              Property property);
   void clear_acked_writes(uint32_t bucket);
 
-  BoundRef<OracleContext> context_;
+  OracleContext& context_;
   std::vector<std::vector<Key>> keys_;  // by bucket and key; empty for other types
 };
 

@@ -39,22 +39,22 @@ void WeakSetOracle::acknowledge(const Call& call, const ClientReply& reply) {
   const bool adds = call.operation == Operation::kSetAdd;
   const bool by_context = !adds && !call.context.empty();
   const Step reach = by_context ? std::min(call.span.end, call.context_origin.end) : call.span.end;
-  const uint32_t node = context_->executing_node(call);
-  const bool retained = !context_->may_be_lost(call);
+  const uint32_t node = context_.executing_node(call);
+  const bool retained = !context_.may_be_lost(call);
   for_each_affected(call, key.elements, [&](WeakSetElementModel& element) {
-    element.prune_before(context_->horizon);
-    element.on_acknowledged(call.id, adds, call.span, reach, node, context_->shape.nodes,
+    element.prune_before(context_.horizon);
+    element.on_acknowledged(call.id, adds, call.span, reach, node, context_.shape.nodes,
                             reply.timestamp_ms, retained);
   });
   key.expiry.on_mutation_end(call.id);
-  key.expiry.on_possible_renewal(call.span.end, reply.timestamp_ms + context_->ttl_ms(call) + 1);
+  key.expiry.on_possible_renewal(call.span.end, reply.timestamp_ms + context_.ttl_ms(call) + 1);
 }
 
 void WeakSetOracle::observe(const Call& call, uint32_t element_index, bool present) {
   WeakSetElementModel& element = key_of(call).elements[element_index];
-  element.prune_before(context_->horizon);
+  element.prune_before(context_.horizon);
   if (present) return check_present(call, element_index);
-  const uint32_t node = context_->executing_node(call);
+  const uint32_t node = context_.executing_node(call);
   const Step begin = call.span.begin;
   check_missing(call, element_index, element.added_before(begin, node),
                 Property::kNodeReadYourWrites);
@@ -69,7 +69,7 @@ void WeakSetOracle::observe(const Call& call, uint32_t element_index, bool prese
 }
 
 void WeakSetOracle::check_present(const Call& call, uint32_t element_index) {
-  Findings& findings = context_->findings;
+  Findings& findings = context_.findings;
   const Key& key = key_of(call);
   const WeakSetElementModel& element = key.elements[element_index];
   const std::string name = describe_element(call, element_index);
@@ -77,14 +77,14 @@ void WeakSetOracle::check_present(const Call& call, uint32_t element_index) {
   if (!element.may_be_present())
     return findings.record_violation(Property::kWeakNoPhantomValues,
                                      name + " was returned, but it was never added");
-  if (context_->ttl_ms(call) > 0) {
+  if (context_.ttl_ms(call) > 0) {
     findings.record_check(Property::kWeakExpiry, true);
     if (key.expiry.is_certainly_expired(call.clock_bounds) &&
         key.expiry.last_renewal_step() < call.span.begin)
       return findings.record_violation(Property::kWeakExpiry,
                                        name + " was returned after it expired");
   }
-  const uint32_t node = context_->executing_node(call);
+  const uint32_t node = context_.executing_node(call);
   findings.record_check(Property::kNodeReadYourWrites,
                         element.was_removed_before(call.span.begin, node));
   if (!element.may_be_present(call.span.begin, node))
@@ -102,10 +102,10 @@ void WeakSetOracle::check_present(const Call& call, uint32_t element_index) {
 
 void WeakSetOracle::check_missing(const Call& call, uint32_t element_index,
                                   const WeakSetElementModel::Add& required_add, Property property) {
-  context_->findings->record_check(property, required_add.begin > 0);
+  context_.findings.record_check(property, required_add.begin > 0);
   const WeakSetElementModel& element = key_of(call).elements[element_index];
-  if (element.may_be_missing(required_add, context_->ttl_ms(call), call.clock_bounds)) return;
-  context_->findings->record_violation(
+  if (element.may_be_missing(required_add, context_.ttl_ms(call), call.clock_bounds)) return;
+  context_.findings.record_violation(
       property, describe_element(call, element_index) + " is missing, but it was added at step " +
                     std::to_string(required_add.begin) + " and not removed since");
 }
@@ -123,7 +123,7 @@ void WeakSetOracle::on_indeterminate(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
   if (!call.is_drained)
-    key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_->ttl_ms(call));
+    key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_.ttl_ms(call));
   const bool adds = call.operation == Operation::kSetAdd;
   for_each_affected(call, key.elements, [&](WeakSetElementModel& element) {
     element.on_indeterminate(call.id, adds, end);
@@ -133,7 +133,7 @@ void WeakSetOracle::on_indeterminate(const Call& call, Step end) {
 void WeakSetOracle::on_no_longer_queued(const Call& call, Step end) {
   if (!call.is_mutation()) return;
   Key& key = key_of(call);
-  key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_->ttl_ms(call));
+  key.expiry.on_unknown_outcome(call.id, end, call.clock_bounds.high_ms + context_.ttl_ms(call));
   const bool adds = call.operation == Operation::kSetAdd;
   for_each_affected(call, key.elements, [&](WeakSetElementModel& element) {
     element.on_no_longer_queued(call.id, adds, end);
@@ -190,7 +190,7 @@ bool WeakSetOracle::listing_may_omit(const Call& call, uint32_t key_index) const
   return std::all_of(key.elements.begin(), key.elements.end(),
                      [&](const WeakSetElementModel& element) {
                        return element.may_be_missing(element.added_before(call.span.begin),
-                                                     context_->ttl_ms(call), call.clock_bounds);
+                                                     context_.ttl_ms(call), call.clock_bounds);
                      });
 }
 

@@ -9,14 +9,12 @@
 #include "sim/checkers/key_expiry.h"
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/weak_set_element_model.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
 class WeakSetOracle : public Oracle {
  public:
   explicit WeakSetOracle(OracleContext& context);
-  void attach(OracleContext& context) { context_.bind(context); }  // call after copying
 
   void on_begin(const Call& call) override;
   void on_response(const Call& call, const ClientReply& reply) override;
@@ -45,7 +43,7 @@ class WeakSetOracle : public Oracle {
   void check_missing(const Call& call, uint32_t element_index,
                      const WeakSetElementModel::Add& required_add, Property property);
 
-  BoundRef<OracleContext> context_;
+  OracleContext& context_;
   std::vector<std::vector<Key>> keys_;
 };
 

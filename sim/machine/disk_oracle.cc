@@ -94,10 +94,10 @@ void DiskOracle::check_states(uint32_t node, const SimDiskImage& disk) {
     if (record->key == vnode::vnode_state_key(id)) found.emplace(id, vnode::StoredVnode{});
     const auto at = found.find(id);
     if (at == found.end()) continue;
-    findings_->record_check(Property::kRecordsIntact, true);
+    findings_.record_check(Property::kRecordsIntact, true);
     if (const absl::Status parsed = at->second.add_record(id, {record->key, record->value});
         !parsed.ok()) {
-      findings_->record_violation(
+      findings_.record_violation(
           Property::kRecordsIntact,
           "corrupt stored state of " + label_of(node, id) + ": " + std::string(parsed.message()));
       found.erase(at);
@@ -123,7 +123,7 @@ void DiskOracle::check_clock(uint32_t node, PlacementId id, vnode::StoredVnode s
   // generation.
   const bool recreated = now.is_dropped || before.is_dropped || now.member != before.member ||
                          (now.generation != before.generation && !now.is_synced);
-  findings_->record_check(Property::kVnodeClockMonotonic, !recreated && !before.clock.empty());
+  findings_.record_check(Property::kVnodeClockMonotonic, !recreated && !before.clock.empty());
   crdt::VnodeClock tolerated = now.clock;
   now.is_sole_owner = before.is_sole_owner;
   now.has_preallocated = before.has_preallocated && now.clock.covers(before.clock);
@@ -131,8 +131,8 @@ void DiskOracle::check_clock(uint32_t node, PlacementId id, vnode::StoredVnode s
     if (before.has_preallocated && replica.id.node == now.member) tolerated.join(replica);
   }
   if (!recreated && !tolerated.covers(before.clock))
-    findings_->record_violation(Property::kVnodeClockMonotonic,
-                                "the vnode clock of " + label_of(node, id) + " shrank");
+    findings_.record_violation(Property::kVnodeClockMonotonic,
+                               "the vnode clock of " + label_of(node, id) + " shrank");
   before = std::move(now);
 }
 
@@ -147,11 +147,11 @@ void DiskOracle::check_entries(uint32_t node, const SimDiskImage& disk) {
         continue;
       vnode::EntryName name;
       crdt::Entry entry;
-      findings_->record_check(Property::kRecordsIntact, true);
+      findings_.record_check(Property::kRecordsIntact, true);
       if (!vnode::parse_entry_name(key.substr(vnode::kTablePrefixBytes), &name) ||
           !decode_entry(key, record->value, &entry).ok()) {
-        findings_->record_violation(Property::kRecordsIntact,
-                                    "corrupt entry in " + label_of(node, id));
+        findings_.record_violation(Property::kRecordsIntact,
+                                   "corrupt entry in " + label_of(node, id));
         continue;
       }
       if (name.subkey == crdt::kSummarySubkey) continue;
@@ -162,7 +162,7 @@ void DiskOracle::check_entries(uint32_t node, const SimDiskImage& disk) {
 }
 
 void DiskOracle::check_redis_keys(uint32_t node, const SimDiskImage& disk) {
-  if (are_summaries_excused_) return findings_->record_excuse(Property::kRedisSummaries);
+  if (are_summaries_excused_) return findings_.record_excuse(Property::kRedisSummaries);
   for (Family family = kMetaFamily + 1; family < disk.records().family_count(); ++family) {
     // By the prefix of their record keys. Null if a record of the key is corrupt.
     std::map<std::string_view, std::optional<KeyState>> keys;
@@ -184,7 +184,7 @@ void DiskOracle::check_redis_keys(uint32_t node, const SimDiskImage& disk) {
     }
     for (const auto& [prefix, state] : keys) {
       if (!state) continue;
-      findings_->record_check(Property::kRedisSummaries, state->entries.size() > 1);
+      findings_.record_check(Property::kRedisSummaries, state->entries.size() > 1);
       std::string problem = describe_summary_mismatch(*state);
       PlacementId id;
       vnode::Table table;
@@ -196,9 +196,9 @@ void DiskOracle::check_redis_keys(uint32_t node, const SimDiskImage& disk) {
           problem = "it has garbage, but no timely row in the GC queue";
       }
       if (problem.empty()) continue;
-      findings_->record_violation(Property::kRedisSummaries,
-                                  "key " + name.substr(12 + redis::kKeyPrefixBytes) + " of " +
-                                      label_of(node, id) + ": " + problem);
+      findings_.record_violation(Property::kRedisSummaries,
+                                 "key " + name.substr(12 + redis::kKeyPrefixBytes) + " of " +
+                                     label_of(node, id) + ": " + problem);
     }
   }
 }
@@ -216,13 +216,13 @@ void DiskOracle::check_dot(const crdt::Dot& dot, uint32_t node, PlacementId plac
                    vnode->second.generation == dot.replica.generation;
   if (vnode == vnodes_.end() ||
       (own && !vnode->second.is_clock_stale && !vnode->second.clock.contains(dot)))
-    findings_->record_violation(Property::kVnodeClockMonotonic,
-                                text + " is in a stored entry, but not in the vnode clock");
+    findings_.record_violation(Property::kVnodeClockMonotonic,
+                               text + " is in a stored entry, but not in the vnode clock");
   const uint64_t key_hash = digest_of(key) ^ bucket * 0x9e3779b97f4a7c15u;
   const auto [known, is_new] = dot_keys_.try_emplace({placement, dot}, key_hash);
-  findings_->record_check(Property::kDotsUnique, !is_new);
+  findings_.record_check(Property::kDotsUnique, !is_new);
   if (known->second != key_hash)
-    findings_->record_violation(Property::kDotsUnique, text + " belongs to two keys");
+    findings_.record_violation(Property::kDotsUnique, text + " belongs to two keys");
 }
 
 std::string DiskOracle::register_record_key(const SimDiskImage& disk, BucketId bucket,
@@ -273,9 +273,9 @@ void DiskOracle::check_durable(std::span<const SimDiskImage* const> disks, uint3
     unreadable += presence == ValueStatus::kUnreadable;
   }
   if (unreadable == disks.size()) return;
-  findings_->record_check(Property::kWriteDurability, true);
+  findings_.record_check(Property::kWriteDurability, true);
   if (held + unreadable >= min_replicas) return;
-  findings_->record_violation(
+  findings_.record_violation(
       Property::kWriteDurability,
       "key " + key + " was acknowledged with W=" + std::to_string(min_replicas) +
           ", but the number of disks that store it is " + std::to_string(held));

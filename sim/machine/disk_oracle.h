@@ -22,15 +22,12 @@
 #include "core/vnode/state/stored_vnode.h"
 #include "sim/checkers/findings.h"
 #include "sim/machine/sim_disk_image.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
 class DiskOracle {
  public:
   explicit DiskOracle(Findings& findings) : findings_(findings) {}
-  // Rebinds the references after the simulation has been copied (see BoundRef).
-  void attach(Findings& findings) { findings_.bind(findings); }
 
   void inspect(uint32_t node, const SimDiskImage& disk);
   // Discards the state kept for a node whose disk was wiped or restored from an older copy.
@@ -72,7 +69,7 @@ class DiskOracle {
   static ValueStatus find_value(const SimDiskImage& disk, BucketId bucket, const std::string& key,
                                 const std::string& value, uint64_t timestamp_ms);
 
-  BoundRef<Findings> findings_;
+  Findings& findings_;
   bool are_summaries_excused_ = false;
   std::map<std::pair<uint32_t, PlacementId>, VnodeSummary> vnodes_;
   // Maps each dot to a hash of the bucket and key that its mutation changed. Dots are unique only

@@ -14,13 +14,13 @@ namespace vordb::sim {
 
 enum class EventKind : uint8_t {
   kBoot,          // a node starts
-  kTick,          // a shard's timer
-  kEndTurn,       // a shard ends an event loop iteration and commits its writes
-  kLocalMessage,  // a message from another shard of the same node arrives
-  kPeerMessage,   // a message from another node arrives
+  kTick,          // a timer of a node is due
+  kEndTurn,       // an event loop runs its own queued tasks, such as the commit of its writes
+  kLocalMessage,  // an event loop runs a task from another one, such as a message
+  kPeerMessage,   // a shard handles a message that it has read from another node
   kDisk,          // a disk operation is due
   kCompletion,    // a disk completion reaches its shard
-  kRequest,       // a client request reaches a node
+  kRequest,       // the bytes of a client reach a node
   kReply,         // a response reaches a client
   kDisconnect,    // a client detects that its connection is closed
   kThink,         // a client's think time ends
@@ -31,10 +31,11 @@ enum class EventKind : uint8_t {
   kOpenLoop,      // the open-loop load sends the requests that are due
   kScriptedStep,  // a scripted scenario step is due
   kRedisLoad,     // the Redis clients send their next requests
-  kExit,          // a node that has handed over its homes exits if it is idle
+  kExit,          // a node exits after its shutdown
   kBucketChange,  // the next step of the BucketChangeLoad
+  kSegment,       // any other TCP segment arrives, or a timer of a connection is due
 };
-inline constexpr int kEventKinds = int(EventKind::kBucketChange) + 1;
+inline constexpr int kEventKinds = int(EventKind::kSegment) + 1;
 
 const char* to_string(EventKind kind);
 
@@ -53,6 +54,7 @@ struct Event {
   uint32_t start_id = 0;  // identifies the node's process; events for earlier processes are dropped
   uint16_t shard = 0;
   EventKind kind = EventKind::kTick;
+  bool is_segment = false;  // the payload belongs to SimTcp
 };
 
 class EventQueue {
@@ -60,9 +62,10 @@ class EventQueue {
   // Sets Event::cause for the events that are pushed from now on.
   void set_cause(uint64_t event) { cause_ = event; }
 
-  void push(Event event) {
+  // A `cause` other than 0 replaces the current one.
+  void push(Event event, uint64_t cause = 0) {
     event.sequence = next_sequence_++;
-    event.cause = cause_;
+    event.cause = cause != 0 ? cause : cause_;
     heap_.push_back(event);
     size_t at = heap_.size() - 1;
     while (at > 0) {
@@ -133,6 +136,7 @@ class Pool {
     return slot;
   }
 
+  bool empty() const { return values_.size() == free_.size(); }
   const T& peek(uint64_t slot) const { return values_[slot]; }
 
   T take(uint64_t slot) {

@@ -1,9 +1,8 @@
-// Tests of healthy links, of each network fault, and of healing cuts by cause.
+// Tests of each network fault, and of healing cuts by cause.
 #include "sim/machine/link_matrix.h"
 
 #include <doctest/doctest.h>
 
-#include <algorithm>
 #include <vector>
 
 #include "sim/world/network_fault_injector.h"
@@ -16,17 +15,18 @@ constexpr uint32_t kMachines = 5;
 struct Net {
   explicit Net(uint64_t seed) : chooser(seed), links(kMachines, chooser, now_us) {}
 
-  // Sends messages 100 us apart and returns the arrival time of the first copy of each.
+  // Sends segments 100 us apart and returns the delays of those that arrive.
   std::vector<uint64_t> send(uint32_t count) {
-    std::vector<uint64_t> arrivals;
-    for (uint32_t i = 0; i < count; ++i) {
+    std::vector<uint64_t> delays;
+    for (uint64_t i = 0, transmitted_us = 0; i < count; ++i) {
       now_us += 100;
-      const LinkMatrix::SendResult sent = links.send(0, 1, 10);
-      for (uint32_t copy = 0; copy < sent.copies; ++copy)
-        CHECK(links.deliver(0, 1, sent.connection) == DeliveryResult::kArrived);
-      if (sent.copies > 0) arrivals.push_back(sent.arrival_us[0]);
+      const LinkMatrix::Transit transit = links.send(0, 1, 10, &transmitted_us);
+      if (transit.result == DeliveryResult::kArrived) delays.push_back(transit.arrival_us - now_us);
     }
-    return arrivals;
+    return delays;
+  }
+  void read_messages(uint32_t count) {
+    while (count-- != 0) links.copies_of_message(0, 1);
   }
   bool reaches(uint32_t from, uint32_t to) { return links.is_connected(from, to); }
 
@@ -35,80 +35,29 @@ struct Net {
   LinkMatrix links;
 };
 
-TEST_CASE("links: a healthy link delivers each message once, in order, after a delay") {
-  Net net(1);
-  const std::vector<uint64_t> arrivals = net.send(5000);
-  REQUIRE(arrivals.size() == 5000);
-  CHECK(std::is_sorted(arrivals.begin(), arrivals.end()));
-  CHECK(arrivals[0] > 100);
-  CHECK(net.links.stats().duplicated == 0);
-  CHECK(net.links.last_arrival_us() == arrivals.back());
-}
-
-TEST_CASE("links: a slow link adds delay but keeps the order") {
-  Net net(4);
-  net.links.fault_rates(0, 1).max_delay_us = 100'000;
-  const std::vector<uint64_t> arrivals = net.send(1000);
-  REQUIRE(arrivals.size() == 1000);
-  CHECK(std::is_sorted(arrivals.begin(), arrivals.end()));
-  CHECK(net.links.stats().delayed > 900);
-  CHECK(arrivals[500] > 501 * 100 + 50'000);
-  CHECK(arrivals[999] < 1001 * 100 + 130'000);
-}
-
-TEST_CASE("links: a connection reset drops the current message and those in flight") {
-  Net net(5);
-  const LinkMatrix::SendResult before = net.links.send(0, 1, 10);
-  const LinkMatrix::SendResult back = net.links.send(1, 0, 10);
-  net.links.fault_rates(0, 1).reset = 1'000'000;
-  CHECK(net.links.send(0, 1, 10).copies == 0);
-  net.links.fault_rates(0, 1).reset = 0;
-  const LinkMatrix::SendResult after = net.links.send(0, 1, 10);
-  CHECK(net.links.deliver(0, 1, before.connection) == DeliveryResult::kResetInFlight);
-  CHECK(net.links.deliver(0, 1, after.connection) == DeliveryResult::kArrived);
-  CHECK(net.links.deliver(1, 0, back.connection) == DeliveryResult::kArrived);
-  CHECK(net.links.stats().resets == 1);
-  CHECK(net.links.stats().reset_drops == 1);
-}
-
 TEST_CASE("links: loss, duplication and reordering occur at the configured rates") {
   Net net(2);
   net.links.fault_rates(0, 1) = {.loss = 200'000, .duplication = 300'000, .reordering = 400'000};
-  const std::vector<uint64_t> arrivals = net.send(10'000);
-  CHECK(arrivals.size() > 7'700);
-  CHECK(arrivals.size() < 8'300);
-  CHECK_FALSE(std::is_sorted(arrivals.begin(), arrivals.end()));
+  net.read_messages(10'000);
   const NetworkStats& stats = net.links.stats();
-  CHECK(stats.random_drops == 10'000 - arrivals.size());
+  CHECK(stats.random_drops > 1'700);
+  CHECK(stats.random_drops < 2'300);
   CHECK(stats.duplicated > 2'000);
   CHECK(stats.reordered > 3'000);
-  net.links.clear_faults();
-  CHECK(net.send(1000).size() == 1000);
 }
 
-TEST_CASE("links: a cut drops messages, or holds them in order up to the queue limit") {
+TEST_CASE("links: a cut drops or holds segments until all its causes have ended") {
   Net net(3);
   net.links.cut(4, 0, 1, 0);
   CHECK(net.send(10).empty());
-  CHECK(net.links.send(1, 0, 1).copies == 1);  // the other direction is another link
+  CHECK(net.reaches(1, 0));
   net.links.cut(5, 0, 1, 0);
   net.links.heal(4);
   CHECK(net.send(10).empty());
   net.links.heal(5);
   CHECK(net.send(10).size() == 10);
-  const uint64_t until_us = net.now_us + 1'000'000;
-  net.links.cut(4, 0, 1, until_us);
-  uint32_t queued = 0;
-  uint64_t last_us = until_us;
-  for (uint32_t i = 0; i < LinkMatrix::kMaxQueue + 50; ++i) {
-    const LinkMatrix::SendResult sent = net.links.send(0, 1, 1);
-    queued += sent.copies;
-    if (sent.copies == 0) continue;
-    CHECK(sent.arrival_us[0] >= last_us);
-    last_us = sent.arrival_us[0];
-  }
-  CHECK(queued == LinkMatrix::kMaxQueue);
-  CHECK(net.links.stats().queue_full_drops == 50);
+  net.links.cut(4, 0, 1, net.now_us + 1'000'000);
+  CHECK(net.send(1).at(0) > 999'000);
 }
 
 TEST_CASE("links: each partition shape leaves the expected connectivity") {
@@ -158,15 +107,14 @@ TEST_CASE("links: random loss ends with its fault, and a clog holds all messages
   Net net(7);
   NetworkFaultInjector faults(net.links, net.chooser);
   CHECK_FALSE(faults.begin(FaultKind::kLoss, {0, 1}, 1000).empty());
-  net.send(2000);
+  net.read_messages(2000);
   CHECK(net.links.stats().random_drops > 0);
   faults.end(FaultKind::kLoss);
   const uint64_t lost = net.links.stats().random_drops;
-  net.send(2000);
+  net.read_messages(2000);
   CHECK(net.links.stats().random_drops == lost);
-  const uint64_t until_us = net.now_us + 500'000;
-  net.links.clog(0, 1, until_us);
-  for (const uint64_t at_us : net.send(100)) CHECK(at_us >= until_us);
+  net.links.clog(0, 1, net.now_us + 500'000);
+  for (const uint64_t delay_us : net.send(100)) CHECK(delay_us >= 490'000);
   CHECK(net.links.stats().held == 100);
 }
 

@@ -117,17 +117,11 @@ class TamperingWorld : public World {
  public:
   using World::World;
 
-  std::optional<PeerBytes> take_peer_message(const Event& event) override {
-    std::optional<PeerBytes> arrived = World::take_peer_message(event);
-    pb::PeerMessage message;
-    if (!arrived || !message.ParseFromString(arrived->bytes) || !tamper) return arrived;
-    if (tamper(message)) arrived->bytes = message.SerializeAsString();
-    return arrived;
-  }
-  bool (*tamper)(pb::PeerMessage& message) = nullptr;
+  void on_peer_message(pb::PeerMessage& message) override { tamper(message); }
+  void (*tamper)(pb::PeerMessage& message) = nullptr;
 };
 
-std::string first_violation(bool (*tamper)(pb::PeerMessage& message)) {
+std::string first_violation(void (*tamper)(pb::PeerMessage& message)) {
   const Scenario scenario = load_scenario("everything", {{"/duration_ms", "4000"}});
   auto world = std::make_unique<TamperingWorld>(scenario, 3);
   world->tamper = tamper;
@@ -143,19 +137,16 @@ TEST_CASE("messages: a message in an impossible receiver state is a violation") 
   };
   check_contains(first_violation([](pb::PeerMessage& message) {
                    if (message.has_delta()) message.set_replication_n(10);
-                   return message.has_delta();
                  }),
                  "delta in an impossible receiver state: ill-formed");
   check_contains(first_violation([](pb::PeerMessage& message) {
                    if (message.has_ack()) message.set_shard(60);
-                   return message.has_ack();
                  }),
                  "ack in an impossible receiver state: misplaced");
   check_contains(first_violation([](pb::PeerMessage& message) {
-                   if (!message.has_read_reply()) return false;
+                   if (!message.has_read_reply()) return;
                    const uint64_t op = message.read_reply().op();
                    message.mutable_list_reply()->set_op(op);
-                   return true;
                  }),
                  "list_reply in an impossible receiver state");
 }

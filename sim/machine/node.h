@@ -1,10 +1,9 @@
-// A simulated machine that runs one node: the real shards on simulated interfaces, a disk that
-// survives crashes, a local clock, and a listener for the binary client protocol. Like the
-// production event loop, it delivers events to a shard in turns (batches that commit together).
+// A simulated machine: a disk that survives crashes, a local clock, one CPU, and a process that
+// runs the same NodeRuntime as the server, on simulated event loops and TCP. It observes the calls
+// into each shard, for the trace and the oracles.
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -14,23 +13,21 @@
 #include <vector>
 
 #include "core/api/messages.h"
-#include "core/base/box.h"
 #include "core/env/buggify.h"
 #include "core/env/knob_refs.h"
+#include "core/node/admin/node_admin.h"
+#include "core/node/peer/shared_peer_state.h"
 #include "core/shard/shard.h"
-#include "core/wire/client_codec.h"
 #include "sim/checkers/access_oracle.h"
 #include "sim/checkers/findings.h"
+#include "sim/machine/binary_clients.h"
+#include "sim/machine/connection_plan.h"
 #include "sim/machine/cpu_cost.h"
 #include "sim/machine/event_queue.h"
 #include "sim/machine/message_coverage.h"
 #include "sim/machine/sim_clock.h"
-#include "sim/machine/sim_disk.h"
 #include "sim/machine/sim_disk_image.h"
-#include "sim/machine/sim_network.h"
-#include "sim/machine/sim_random.h"
 #include "sim/machine/sim_telemetry.h"
-#include "sim/random/bound_ref.h"
 #include "sim/random/fault_kinds.h"
 
 namespace vordb::sim {
@@ -44,25 +41,32 @@ std::string text_of(const DiskEvent& event);
 // The initial peer address of machine `index`.
 std::string address_of(uint32_t index);
 
+// The settings of a process, apart from its NodeOptions.
+struct ProcessOptions {
+  PeerOptions peers;
+  ConnectionPlan connections;
+  std::string admin_secret;  // empty: authentication is disabled
+};
+
 // The services that the simulation provides to a node.
-class NodeHost {
+class NodeHost : public BinaryClients::Host {
  public:
-  virtual ~NodeHost() = default;
   virtual Chooser& chooser() = 0;
   virtual const uint64_t& now_us() const = 0;
   virtual Trace& trace() = 0;
   virtual Findings& findings() = 0;
-  virtual void schedule(Event event) = 0;
-  // Sends a serialized response over the client's connection.
-  virtual void send_to_client(uint32_t node, uint32_t client, std::string bytes) = 0;
+  // A `cause` other than 0 is the number of the event to which the trace attributes this one.
+  virtual void schedule(Event event, uint64_t cause) = 0;
+  virtual SimTcp& tcp() = 0;
+  virtual LinkMatrix& links() = 0;
+  // The machine of each process, by the ID that it presents to its peers.
+  virtual std::map<uint64_t, uint32_t>& machines_by_process() = 0;
   // Reports that a shard has switched from epoch `previous_epoch` to `configuration`.
   virtual void on_configuration_change(uint32_t node, uint64_t previous_epoch,
                                        const Configuration& configuration) = 0;
-  virtual void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) = 0;
-  // Takes the payload of a kPeerMessage event; nullopt if it was lost. Call once per event.
-  virtual std::optional<PeerBytes> take_peer_message(const Event& event) = 0;
-  virtual void on_redis_reply(uint32_t client, uint32_t tag, const ClientReply& reply) = 0;
-  virtual void on_broadcast(uint32_t node, const Broadcast& message) = 0;
+  // Tests override it to modify a message that is about to be handled.
+  virtual void on_peer_message(pb::PeerMessage& /*message*/) {}
+  virtual void on_direct_reply(uint32_t client, uint32_t tag, const ClientReply& reply) = 0;
   // Reports that a node has counted a fallback (Telemetry::record_fallback).
   virtual void on_fallback(uint32_t node, uint64_t key_hash) = 0;
   virtual void on_operator_response(uint32_t node, ClusterChangeReply&& reply) = 0;
@@ -73,21 +77,30 @@ class NodeHost {
   // Whether the fault point (a hook that triggers rare behavior) fires this time.
   virtual bool should_fire(FaultPoint fault_point) = 0;
   virtual void record_mark(Mark mark) = 0;
+  // Reports that a shutdown has ended its handover.
+  virtual void on_handover(uint32_t node, const std::optional<ClientError>& error) = 0;
   // Reports that the process exited after a failed write, or failed to start.
   virtual void on_process_exit(uint32_t node) = 0;
 };
 
-class SimNode : public SimNetworkHost, private Buggify {
+class SimNode final : private TcpMachine,
+                      private SimLoop::Host,
+                      private BinaryClients::Machine,
+                      private Buggify {
  public:
-  SimNode(uint32_t number, NodeOptions options, NodeHost& host);
-  SimNode(const SimNode&);
+  SimNode(uint32_t number, NodeOptions options, ProcessOptions process, NodeHost& host);
   ~SimNode() override;
-  // Rebinds the references after the simulation has been copied (see BoundRef).
-  void attach(NodeHost& host);
+  SimNode(const SimNode&) = delete;
+  SimNode& operator=(const SimNode&) = delete;
 
   void boot();
   // Ends the process and drops its pending events. `kind` determines which writes survive.
   void crash(SimDiskImage::CrashKind kind);
+  // Ends the process at the end of a run. All machines must be off before one is destroyed.
+  void power_off() { end_process(/*is_power_loss=*/true); }
+  // Begins a graceful shutdown, as SIGTERM does. It ends with a kExit event, whose payload is 1 if
+  // it was complete. The node must be up.
+  void shut_down();
   // Suspends the process. A pause is never shortened, so new events cannot overtake deferred ones.
   void pause(uint64_t until_us) { paused_until_us_ = std::max(paused_until_us_, until_us); }
 
@@ -96,28 +109,32 @@ class SimNode : public SimNetworkHost, private Buggify {
   // Describes the payload of a pending event; empty if it has none.
   std::string describe_payload(const Event& scheduled) const;
 
-  // Schedules the arrival of a client request. Returns false if the node is down.
-  bool submit_request(uint32_t client, UserId user, std::string bytes);
-  // Like submit_request(), for a request of a Redis session. The node must be up.
-  void submit_redis_request(uint32_t client, uint32_t tag, ClientRequest request);
-  // The configuration of the shard that serves the client's connection. The node must be up.
-  std::shared_ptr<const Configuration> configuration_for(uint32_t client) const {
-    return shards_[client % options_.shards].configuration();
+  // Sends a request to the binary port. Returns false if the connection is refused.
+  bool submit_request(const BinaryRequest& request) { return binary_clients_.send(request); }
+  // Returns null if the connection is refused.
+  std::unique_ptr<ClientSocket> connect(uint32_t client, Protocol protocol, ClientObserver observer,
+                                        bool has_lane) override {
+    return host_.tcp().connect(client, number_, protocol, std::move(observer), has_lane);
   }
-  // Submits an administrative request to shard 0. Returns false if the node is down.
+  // Passes a request of a checker to the client's shard, without a connection. The node must be up.
+  void submit_direct_request(uint32_t client, uint32_t tag, ClientRequest request);
+  // The node must be up.
+  std::shared_ptr<const Configuration> configuration_for(uint32_t client) const override;
+
+  // The admin service of the process, which must be up. A process that ends calls no callback.
+  NodeAdmin& admin();
+  // Passes the outcome to NodeHost::on_operator_response(). Returns false if the node is down.
   bool change_cluster(const ClusterChange& change);
-  // Informs the process that its connection to a peer has changed. The node must be up.
-  void report_link(LinkChanged link);
-  // The ID with which the process identifies itself to peers. The node must be up.
-  uint64_t peer_start_id() const { return interfaces_[0].network.start_id(); }
-  // Starts a scrub, which compares all partitions with their other owners. The copies of
-  // `trusted_node` win, unless it is 0. The node must be up.
-  void start_scrub(NodeNumber trusted_node = 0);
+  // Starts a scrub, which compares all partitions with their other owners. The node must be up.
+  void start_scrub(std::string trusted_node = "") {
+    admin().start_scrub(std::move(trusted_node), [](const AdminOutcome&) {});
+  }
 
   bool is_up() const { return is_up_; }
   uint64_t booted_at_us() const { return booted_at_us_; }
   // Identifies the current process. Changes whenever a process starts or ends.
-  uint32_t start_id() const { return start_id_; }
+  uint32_t start_id() const override { return start_id_; }
+  bool is_stopping() const override;  // after shut_down()
   uint64_t boot_count() const { return boot_count_; }
   uint32_t number() const { return number_; }
   NodeTime& time() { return time_; }
@@ -125,6 +142,8 @@ class SimNode : public SimNetworkHost, private Buggify {
   SimDiskImage& disk() { return disk_; }
   const SimDiskImage& disk() const { return disk_; }
   const NodeOptions& options() const { return options_; }
+  const ProcessOptions& process_options() const { return process_options_; }
+  const std::string& admin_secret() const { return process_options_.admin_secret; }
   const Knobs& knobs() const { return *knobs_; }
   void set_knobs(std::shared_ptr<const Knobs> knobs) { knobs_ = std::move(knobs); }
   // Takes effect when the next process starts on an empty disk.
@@ -158,126 +177,60 @@ class SimNode : public SimNetworkHost, private Buggify {
   }
 
  private:
-  struct SentRequest {
-    uint32_t client = 0;
-    UserId user = kAdminUser;
-    std::string bytes;
-    Box<ClientRequest> redis = {};  // if set, a Redis request that is used instead of `bytes`
-    uint32_t redis_tag = 0;
-  };
-  struct OpenRequest {
-    uint32_t client = 0;
-    uint32_t request_id = 0;
-    std::string key;
-    uint16_t shard = 0;
-    std::optional<AccessOracle> access = {};  // checks authorization; not set for the admin user
-    bool is_redis = false;
-  };
-  struct ShardInterfaces {
-    SimClock clock;
-    SimNetwork network;
-    SimDisk disk;
-    SimRandom random;
-    SimTelemetry telemetry;
-  };
+  class Runner;
+  struct Process;
 
-  // ---- SimNetworkHost
-  Chooser& chooser() override { return host_->chooser(); }
-  uint32_t stream_index(uint16_t shard) const { return number_ * options_.shards + shard; }
-  ChoiceStream shard_choices(uint16_t shard) {
-    return host_->chooser().stream(StreamKind::kShard, stream_index(shard));
-  }
-  const uint64_t& now_us() const override { return host_->now_us(); }
-  void deliver_local(Envelope&& envelope, uint64_t at_us) override;
-  void deliver_reply(ClientId client, ClientReply reply) override;
-  void deliver_operator_reply(ClusterChangeReply&& reply) override;
-  void deliver_broadcast(const Broadcast& message) override;
-  void on_send(const pb::PeerMessage& message) override;
-  void deliver_remote(const std::string& address, PeerBytes message) override;
+  // ---- TcpMachine
+  const std::string& address() const override { return options_.address; }
+  SimLoop* accepting_loop(Port port, uint32_t client) override;
+  void adopt(SimLoop& loop, Port port, StreamPtr stream) override;
+  void resume(SimLoop& loop, const Event& event) override;
+  void identify(SimLoop& loop, uint64_t connection,
+                std::shared_ptr<const ClientObserver> observer) override;
 
-  Env env(uint16_t shard) {
-    ShardInterfaces& interfaces = interfaces_[shard];
-    return {interfaces.clock,
-            interfaces.network,
-            interfaces.disk,
-            interfaces.random,
-            interfaces.telemetry,
-            *knobs_,
-            this};
-  }
+  // ---- SimLoop::Host
+  void wake(SimLoop& loop) override;
+  void schedule_timer(SimLoop& loop, uint64_t delay_ms, uint64_t timer) override;
+  StreamPtr new_stream(SimLoop& loop) override { return host_.tcp().new_stream(number_, loop); }
+
   // ---- Buggify
-  bool should_fire(FaultPoint fault_point) override { return host_->should_fire(fault_point); }
-  void record_mark(Mark mark) override { host_->record_mark(mark); }
+  bool should_fire(FaultPoint fault_point) override { return host_.should_fire(fault_point); }
+  void record_mark(Mark mark) override { host_.record_mark(mark); }
 
-  // Runs `body` on the shard with its interfaces. If the trace has observers, also reports the
-  // state changes that the call made.
-  template <typename Body>
-  void call_shard(uint16_t shard, Body&& body) {
-    Env env = this->env(shard);
-    const uint64_t records_read = disk_.records_read();
-    const uint64_t script_us = interfaces_[shard].clock.used_cpu_us();
-    if (host_->trace().has_observers()) {
-      const Shard before = shards_[shard];
-      body(shards_[shard], env);
-      trace_changes(shard, before);
-    } else {
-      body(shards_[shard], env);
-    }
-    charge_cpu(1000 *
-               (cpu_cost_.event_us + cpu_cost_.record_us * (disk_.records_read() - records_read)));
-    charge_cpu(1000 * (interfaces_[shard].clock.used_cpu_us() - script_us));
-    report_configuration(shard);
-    report_fallbacks();
+  uint64_t now_us() const { return host_.now_us(); }
+  // The loop of the shutdown uses the stream of shard 0.
+  uint32_t stream_index(uint16_t loop) const {
+    return number_ * options_.shards + loop % options_.shards;
   }
+  ChoiceStream shard_choices(uint16_t loop) {
+    return host_.chooser().stream(StreamKind::kShard, stream_index(loop));
+  }
+
+  void end_process(bool is_power_loss);
   void charge_cpu(uint64_t ns);
   void schedule_cpu_free();
   void dispatch(const Event& event);
-  void report_configuration(uint16_t shard);
-  void report_fallbacks();
-  void trace_changes(uint16_t shard, const Shard& before);
-  void trace_input(const std::string& description) const;
-
+  // Runs the loop's queued tasks now or a little later.
+  void after_event(uint16_t loop, bool is_arrival);
   Event make_event(EventKind kind, uint16_t shard, uint64_t delay_us) const;
-  // Keeps events in FIFO order. Returns `delay_us`, extended if necessary so that the event does
-  // not precede the previous event at `last_us`. Sets `last_us` to the time of the new event.
-  uint64_t ordered_delay(uint64_t& last_us, uint64_t delay_us);
   void schedule_disk();
-  void schedule_tick(uint16_t shard);
-  void after_call(uint16_t shard);
-  void end_turn(uint16_t shard);
   void advance_disk();
-  void deliver_completion(uint16_t shard, DiskEvent event);
-  void schedule_request(SentRequest request, uint64_t digest);
-  void handle_request(uint16_t shard, uint64_t slot);
-  void handle_peer_message(const Event& event);
-  void deliver_to_shard(const Addressing& addressing, const pb::PeerMessage& message,
-                        uint16_t shard);
-  void record_coverage(const pb::PeerMessage& message, ReceiverState state);
-  void tick(uint16_t shard);
+  void check_peer_counters();
+  void check_turn_length();
 
   const uint32_t number_;
   const std::string name_;  // in the trace
   NodeOptions options_;
-  BoundRef<NodeHost> host_;
+  const ProcessOptions process_options_;
+  NodeHost& host_;
   NodeTime time_;
   std::shared_ptr<const Knobs> knobs_;  // the tuning constants of the current process
   SimDiskImage disk_;
   TelemetryStats telemetry_stats_;
   MessageCoverage message_coverage_;
-  // The codec is stateless between calls, so copies of the node on one thread can share it.
-  std::shared_ptr<ClientCodec> codec_ = std::make_shared<ClientCodec>();
-  std::vector<ShardInterfaces> interfaces_;
+  BinaryClients binary_clients_;
   std::vector<Shard> shards_;
-  std::vector<uint64_t> epochs_;  // the configuration epoch in use, by shard
-
-  Pool<Envelope> local_messages_;
-  Pool<DiskEvent> completions_;
-  Pool<SentRequest> requests_;
-  std::map<ClientId, OpenRequest> open_requests_;
-  ClientId next_client_ = 1;
-  std::vector<uint64_t> last_completion_us_;      // by shard
-  std::map<uint32_t, uint64_t> last_request_us_;  // by client; keeps each connection in order
-  std::vector<bool> turn_end_scheduled_;          // by shard
+  std::unique_ptr<Process> process_;  // null while the node is down
   std::vector<SimDiskEvent> device_events_;
   uint64_t disk_scheduled_us_ = SimDiskImage::kNever;  // time of the next kDisk event
   uint64_t paused_until_us_ = 0;
@@ -287,7 +240,6 @@ class SimNode : public SimNetworkHost, private Buggify {
   uint64_t cpu_ns_ = 0;
   uint64_t last_overloaded_us_ = 0;
   uint64_t booted_at_us_ = 0;
-  uint64_t keys_purged_ = 0;  // expired keys removed so far, to detect the next removal
   uint64_t boot_count_ = 0;
   uint32_t start_id_ = 0;
   bool is_up_ = false;

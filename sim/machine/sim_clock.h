@@ -8,7 +8,6 @@
 #include <cstdint>
 
 #include "core/env/clock.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
@@ -21,9 +20,6 @@ class NodeTime {
   static uint64_t true_ms(uint64_t now_us) { return kEpochMs + now_us / 1000; }
 
   explicit NodeTime(const uint64_t& now_us) : now_us_(now_us) {}
-
-  // Rebinds the references after the simulation has been copied (see BoundRef).
-  void attach(const uint64_t& now_us) { now_us_.bind(now_us); }
 
   uint64_t wall_ms() const { return uint64_t(int64_t(kEpochMs + local_us() / 1000) + offset_ms_); }
   uint64_t monotonic_us() const { return local_us(); }
@@ -56,11 +52,11 @@ class NodeTime {
 
  private:
   uint64_t local_us() const {
-    const int64_t elapsed_us = int64_t(*now_us_ - base_us_);
+    const int64_t elapsed_us = int64_t(now_us_ - base_us_);
     return base_local_us_ + uint64_t(elapsed_us + elapsed_us * ppm_ / 1'000'000);
   }
 
-  BoundRef<const uint64_t> now_us_;
+  const uint64_t& now_us_;
   uint64_t base_us_ = 0;
   uint64_t base_local_us_ = 0;
   int64_t offset_ms_ = 0;
@@ -75,14 +71,13 @@ class SimClock : public Clock {
   // Each reading of the CPU time advances it by `cpu_step_us`.
   explicit SimClock(const NodeTime& time, uint64_t cpu_step_us = 0)
       : time_(time), cpu_step_us_(cpu_step_us) {}
-  void attach(const NodeTime& time) { time_.bind(time); }
-  uint64_t wall_ms() override { return time_->wall_ms() + uint64_t(time_->error_ms()); }
-  uint64_t monotonic_us() override { return time_->monotonic_us(); }
+  uint64_t wall_ms() override { return time_.wall_ms() + uint64_t(time_.error_ms()); }
+  uint64_t monotonic_us() override { return time_.monotonic_us(); }
   uint64_t cpu_us() override { return used_cpu_us_ += cpu_step_us_; }
   uint64_t used_cpu_us() const { return used_cpu_us_; }
 
  private:
-  BoundRef<const NodeTime> time_;
+  const NodeTime& time_;
   uint64_t cpu_step_us_;
   uint64_t used_cpu_us_ = 0;
 };

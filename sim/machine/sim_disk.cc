@@ -10,8 +10,8 @@ SimDisk::SimDisk(SimDiskImage& image, uint16_t shard)
     : image_(image), shard_(shard), start_id_(image.start_id()) {}
 
 SimDiskImage& SimDisk::checked_image() const {
-  VORDB_ASSERT(start_id_ == image_->start_id(), "SimDisk used after its process crashed");
-  return *image_;
+  VORDB_ASSERT(start_id_ == image_.start_id(), "SimDisk used after its process crashed");
+  return image_;
 }
 
 void SimDisk::commit(ActorId actor, OpId op, Batch batch) {

@@ -8,7 +8,6 @@
 
 #include "core/env/disk.h"
 #include "sim/machine/sim_disk_image.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
@@ -16,9 +15,6 @@ class SimDisk : public Disk {
  public:
   // `image` must outlive the disk. Any use after image.crash() fails an assertion.
   SimDisk(SimDiskImage& image, uint16_t shard);
-
-  // Rebinds the references after the simulation has been copied (see BoundRef).
-  void attach(SimDiskImage& image) { image_.bind(image); }
 
   void commit(ActorId actor, OpId op, Batch batch) override;
   void end_turn() override;
@@ -35,7 +31,7 @@ class SimDisk : public Disk {
  private:
   SimDiskImage& checked_image() const;
 
-  BoundRef<SimDiskImage> image_;
+  SimDiskImage& image_;
   uint16_t shard_;
   uint64_t start_id_;
   SimDiskImage::Group pending_commits_;  // submitted since the last end_turn()

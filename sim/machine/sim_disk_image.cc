@@ -17,11 +17,6 @@ SimDiskImage::SimDiskImage(SimDiskOptions options, Chooser& chooser, const uint6
       now_us_(now_us),
       records_(uint16_t(options.column_families + 1)) {}
 
-void SimDiskImage::attach(Chooser& chooser, const uint64_t& now_us) {
-  choices_.bind(chooser);
-  now_us_.bind(now_us);
-}
-
 uint64_t SimDiskImage::next_due_us() const {
   uint64_t due_us = std::min(write_due_us_, sync_due_us_);
   for (const AsyncRead& read : async_reads_) due_us = std::min(due_us, read.due_us);
@@ -31,7 +26,7 @@ uint64_t SimDiskImage::next_due_us() const {
 bool SimDiskImage::advance(std::vector<SimDiskEvent>& events) {
   for (;;) {
     const uint64_t due_us = next_due_us();
-    if (due_us > *now_us_) return true;
+    if (due_us > now_us_) return true;
     if (sync_due_us_ == due_us) {
       if (!sync()) return false;
     } else if (write_due_us_ == due_us) {
@@ -56,7 +51,7 @@ bool SimDiskImage::finish_write(std::vector<SimDiskEvent>& events) {
     events.push_back({commit.shard, {DiskEvent::Kind::kCommitted, commit.actor, commit.op, {}}});
   }
   if (options_.is_buffered && sync_due_us_ == kNever) {
-    sync_due_us_ = *now_us_ + options_.sync_interval_us;
+    sync_due_us_ = now_us_ + options_.sync_interval_us;
   }
   if (chance(Decision::kCorruptRecord, knobs_.corruptions)) {
     const bool silent = chance(Decision::kIsCorruptionSilent, knobs_.silent_corruptions);
@@ -83,7 +78,7 @@ void SimDiskImage::finish_read(std::vector<SimDiskEvent>& events) {
 }
 
 void SimDiskImage::enqueue(Group&& turn) {
-  for (Commit& commit : turn) commit.queued_us = *now_us_;
+  for (Commit& commit : turn) commit.queued_us = now_us_;
   queue_.insert(queue_.end(), std::make_move_iterator(turn.begin()),
                 std::make_move_iterator(turn.end()));
   begin_write();
@@ -119,8 +114,8 @@ bool SimDiskImage::sync() {
 }
 
 uint64_t SimDiskImage::draw_due_us(Decision decision, uint64_t min_us, uint64_t max_us) {
-  uint64_t due_us = std::max(*now_us_, stalled_until_us_);
-  if (due_us != *now_us_) ++fault_counts_[DiskFault::kStall].observed;
+  uint64_t due_us = std::max(now_us_, stalled_until_us_);
+  if (due_us != now_us_) ++fault_counts_[DiskFault::kStall].observed;
   due_us += choices_.between(decision, min_us, max_us);
   if (chance(Decision::kStallDisk, knobs_.stalls)) {
     ++fault_counts_[DiskFault::kStall].injected;
@@ -142,7 +137,7 @@ std::optional<ReadResult> SimDiskImage::read(uint16_t shard, ActorId actor, OpId
                              choices_.below(Decision::kReadAtCompletion, 2) == 0;
   const uint64_t due_us = draw_due_us(Decision::kReadTime, knobs_.min_read_us, knobs_.max_read_us);
   AsyncRead& read = async_reads_.emplace_back(
-      AsyncRead{shard, actor, op, request, std::nullopt, records_.group_count(), due_us, *now_us_});
+      AsyncRead{shard, actor, op, request, std::nullopt, records_.group_count(), due_us, now_us_});
   if (as_of_request) {
     if (result.status.ok()) ++fault_counts_[DiskFault::kStaleRead].injected;
     read.result = std::move(result);
@@ -195,9 +190,9 @@ void SimDiskImage::close_snapshot(SnapshotId snapshot) {
 
 DiskBacklog SimDiskImage::backlog() const {
   DiskBacklog backlog;
-  if (is_writing()) backlog.age_us = *now_us_ - in_flight_.front().queued_us;
+  if (is_writing()) backlog.age_us = now_us_ - in_flight_.front().queued_us;
   if (is_reading())
-    backlog.age_us = std::max(backlog.age_us, *now_us_ - async_reads_.front().queued_us);
+    backlog.age_us = std::max(backlog.age_us, now_us_ - async_reads_.front().queued_us);
   for (const Group* group : {&in_flight_, &queue_}) {
     for (const Commit& commit : *group) backlog.bytes += commit.batch.bytes();
   }
@@ -213,7 +208,7 @@ FreeSpace SimDiskImage::space_with(uint64_t used_bytes) const {
 FreeSpace SimDiskImage::free_space() {
   if (space_ == SpaceLevel::kSufficient) {
     const FreeSpace space = space_with(records_.bytes());
-    if (space != FreeSpace::kEnough) last_filled_us_ = *now_us_;
+    if (space != FreeSpace::kEnough) last_filled_us_ = now_us_;
     return space;
   }
   ++fault_counts_[DiskFault::kNoSpace].observed;

@@ -44,7 +44,6 @@
 #include "core/env/disk.h"
 #include "sim/machine/sim_disk_faults.h"
 #include "sim/machine/sim_record_store.h"
-#include "sim/random/bound_ref.h"
 #include "sim/random/chooser.h"
 
 namespace vordb::sim {
@@ -72,8 +71,6 @@ class SimDiskImage {
 
   // `now_us` is the simulation's virtual time.
   SimDiskImage(SimDiskOptions options, Chooser& chooser, const uint64_t& now_us);
-  // Rebinds the references after the simulation has been copied (see BoundRef).
-  void attach(Chooser& chooser, const uint64_t& now_us);
 
   // ---- Driver interface. Check next_due_us() after any call that may have used the node's Disk.
   // At that virtual time, call advance() and deliver the events to their shards in order.
@@ -207,7 +204,7 @@ class SimDiskImage {
 
   SimDiskOptions options_;
   ChoiceStream choices_;
-  BoundRef<const uint64_t> now_us_;
+  const uint64_t& now_us_;
   SimDiskKnobs knobs_;
   DiskFaultCounts fault_counts_;
 

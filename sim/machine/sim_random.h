@@ -12,7 +12,6 @@ class SimRandom : public Random {
   // `index` selects the random stream; each shard of each node has its own.
   explicit SimRandom(Chooser& chooser, uint32_t index = 0)
       : choices_(chooser, {StreamKind::kRandom, index}) {}
-  void attach(Chooser& chooser) { choices_.bind(chooser); }
   uint64_t next() override { return choices_.bits(Decision::kNodeRandom); }
 
  private:

@@ -8,7 +8,6 @@
 
 #include "core/env/telemetry.h"
 #include "sim/machine/trace.h"
-#include "sim/random/bound_ref.h"
 
 namespace vordb::sim {
 
@@ -27,34 +26,27 @@ class SimTelemetry : public Telemetry {
   SimTelemetry(Trace& trace, TelemetryStats& stats, const uint64_t& now_us, uint32_t node)
       : trace_(trace), stats_(stats), now_us_(now_us), node_(EventSource::node(node)) {}
 
-  // Rebinds the references after the simulation has been copied (see BoundRef).
-  void attach(Trace& trace, TelemetryStats& stats, const uint64_t& now_us) {
-    trace_.bind(trace);
-    stats_.bind(stats);
-    now_us_.bind(now_us);
-  }
-
   void record_received(ActorKind actor, uint8_t tag) override {
-    ++stats_->received[size_t(actor)][tag % TelemetryStats::kTags];
+    ++stats_.received[size_t(actor)][tag % TelemetryStats::kTags];
   }
   void record_sent(ActorKind actor, uint8_t tag) override {
-    ++stats_->sent[size_t(actor)][tag % TelemetryStats::kTags];
+    ++stats_.sent[size_t(actor)][tag % TelemetryStats::kTags];
   }
-  void record_transition(ActorKind, uint8_t) override { ++stats_->transitions; }
+  void record_transition(ActorKind, uint8_t) override { ++stats_.transitions; }
   void record_violation(std::string_view constraint) override {
-    ++stats_->violations;
-    trace_->note(now_us_, node_, constraint);
+    ++stats_.violations;
+    trace_.note(now_us_, node_, constraint);
   }
-  void record_fallback(uint64_t key_hash) override { stats_->new_fallbacks.push_back(key_hash); }
+  void record_fallback(uint64_t key_hash) override { stats_.new_fallbacks.push_back(key_hash); }
   void log(LogLevel level, std::string_view text) override {
-    ++stats_->log_lines[size_t(level)];
-    trace_->note(now_us_, node_, text);
+    ++stats_.log_lines[size_t(level)];
+    trace_.note(now_us_, node_, text);
   }
 
  private:
-  BoundRef<Trace> trace_;
-  BoundRef<TelemetryStats> stats_;
-  BoundRef<const uint64_t> now_us_;
+  Trace& trace_;
+  TelemetryStats& stats_;
+  const uint64_t& now_us_;
   EventSource node_;
 };
 

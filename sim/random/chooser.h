@@ -15,7 +15,6 @@
 #include <vector>
 
 #include "core/base/assert.h"
-#include "sim/random/bound_ref.h"
 #include "sim/random/decision.h"
 
 namespace vordb::sim {
@@ -132,10 +131,7 @@ class Chooser {
 // A handle to one stream of a Chooser.
 class ChoiceStream {
  public:
-  ChoiceStream(Chooser& chooser, Stream stream) : chooser_(chooser), stream_(stream) {}
-
-  // Rebinds the references after the simulation has been copied (see BoundRef).
-  void bind(Chooser& chooser) { chooser_.bind(chooser); }
+  ChoiceStream(Chooser& chooser, Stream stream) : chooser_(&chooser), stream_(stream) {}
 
   // A uniform number in [0, bound), bound >= 1.
   uint64_t below(Decision decision, uint64_t bound) const {
@@ -156,7 +152,7 @@ class ChoiceStream {
   uint64_t bits(Decision decision) const { return chooser_->draw(stream_, decision, 0); }
 
  private:
-  BoundRef<Chooser> chooser_;
+  Chooser* chooser_;
   Stream stream_;
 };
 

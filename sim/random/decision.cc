@@ -12,10 +12,11 @@ namespace vordb::sim {
 namespace {
 
 constexpr const char* kStreamNames[] = {
-    "unnamed",     "world",     "machine",     "shard",     "random",   "disk",
-    "link",        "arrival",   "connection",  "client",    "requests", "pipeline",
-    "fault",       "injection", "crash_point", "operator",  "knobs",    "fault_point_setup",
-    "fault_point", "users",     "permanent",   "open_loop", "redis",    "bucket_change"};
+    "unnamed",     "world",     "machine",        "shard",     "random",   "disk",
+    "link",        "arrival",   "connection",     "client",    "requests", "pipeline",
+    "fault",       "injection", "crash_point",    "operator",  "knobs",    "fault_point_setup",
+    "fault_point", "users",     "permanent",      "open_loop", "redis",    "bucket_change",
+    "subscribers", "monitor",   "hostile_clients"};
 constexpr const char* kDecisionNames[] = {"unnamed",
                                           "use_buffered",
                                           "first_start_time",
@@ -158,7 +159,12 @@ constexpr const char* kDecisionNames[] = {"unnamed",
                                           "send_redis_request",
                                           "is_fault_long",
                                           "has_several_victims",
-                                          "cut_off_victims"};
+                                          "cut_off_victims",
+                                          "is_stream_fragmented",
+                                          "unread_bytes",
+                                          "subscribe",
+                                          "stall_reader",
+                                          "misbehavior"};
 
 static_assert(std::size(kStreamNames) == kStreamKinds && std::size(kDecisionNames) == kDecisions);
 

@@ -47,8 +47,11 @@ enum class StreamKind : uint8_t {
   kOpenLoop,         // the choices of OpenLoopLoad, the fixed-rate write load
   kRedis,            // the requests of each Redis client
   kBucketChange,     // the choices of BucketChangeLoad
+  kSubscribers,      // the subscribers of each machine
+  kMonitor,          // the requests for readiness and health
+  kHostileClients,
 };
-inline constexpr size_t kStreamKinds = size_t(StreamKind::kBucketChange) + 1;
+inline constexpr size_t kStreamKinds = size_t(StreamKind::kHostileClients) + 1;
 const char* to_string(StreamKind kind);
 
 struct Stream {
@@ -227,9 +230,14 @@ enum class Decision : uint8_t {
   kSendRedisRequest,
   kIsFaultLong,
   kHasSeveralVictims,
-  kCutOffVictims,  // a fault also separates its machines from all others
+  kCutOffVictims,       // a fault also separates its machines from all others
+  kIsStreamFragmented,  // a connection has a tiny window and short reads
+  kUnreadBytes,         // the part of its input that a short read leaves
+  kSubscribe,
+  kStallReader,  // a client stops or resumes reading
+  kMisbehavior,
 };
-inline constexpr size_t kDecisions = size_t(Decision::kCutOffVictims) + 1;
+inline constexpr size_t kDecisions = size_t(Decision::kMisbehavior) + 1;
 const char* to_string(Decision decision);
 
 // The inverses of to_string(); nullopt for an unknown name.

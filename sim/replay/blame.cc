@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "sim/replay/checkpoint_store.h"
 #include "sim/replay/replay.h"
 
 namespace vordb::sim {
@@ -50,14 +49,12 @@ class Blamer {
   }
 
  private:
-  // Replays the whole recording, collecting its decisions, event times and checkpoints.
+  // Replays the whole recording, collecting its decisions and event times.
   absl::Status replay_all() {
     Recorder recorder;
     Replay replay(recording_, scenario_, &recorder);
-    checkpoints_.maybe_save(replay.world());
     times_us_.push_back(0);
     while (replay.advance()) {
-      checkpoints_.maybe_save(replay.world());
       times_us_.push_back(replay.world().now_us());
     }
     const RunResult result = replay.result();
@@ -109,23 +106,12 @@ class Blamer {
   }
 
   uint32_t count_failures(const BlamePoint& point) {
-    const std::unique_ptr<World> before = world_before(point.event);
     const std::shared_ptr<const Script> kept = kept_decisions(point);
-    const auto fails = [&](uint32_t fork) { return fork_fails(before.get(), kept, fork); };
+    const auto fails = [&](uint32_t fork) { return fork_fails(point.event, kept, fork); };
     if (options_.run_isolated) return options_.run_isolated(options_.forks, fails);
     uint32_t failed = 0;
     for (uint32_t fork = 0; fork < options_.forks; ++fork) failed += fails(fork);
     return failed;
-  }
-
-  // Returns null for event 0: those decisions are made while the world is constructed, so a copy
-  // cannot redraw them.
-  std::unique_ptr<World> world_before(uint64_t event) const {
-    if (event == 0) return nullptr;
-    std::unique_ptr<World> world = checkpoints_.restore(event - 1);
-    while (world->event_count() + 1 < event && world->advance()) {
-    }
-    return world;
   }
 
   // Returns the kept decisions of the event during which the forks diverge from the run.
@@ -141,18 +127,15 @@ class Blamer {
 
   // Fork i uses the same seed at every point, so that adjacent points differ only in the kept
   // decisions.
-  bool fork_fails(const World* before, const std::shared_ptr<const Script>& kept,
-                  uint32_t fork) const {
-    std::unique_ptr<World> world;
-    if (before != nullptr) {
-      world = std::make_unique<World>(*before);
-      world->reseed(fork + 1, kept);
-    } else {
-      Chooser chooser(fork + 1);
-      chooser.replay_script(kept);
-      world = std::make_unique<World>(scenario_, std::move(chooser));
-      world->start();
+  bool fork_fails(uint64_t event, const std::shared_ptr<const Script>& kept, uint32_t fork) const {
+    // The decisions of event 0 are made while the world is constructed.
+    Chooser chooser(event == 0 ? fork + 1 : recording_.run.seed);
+    chooser.replay_script(event == 0 ? kept : recording_.script);
+    const auto world = std::make_unique<World>(scenario_, std::move(chooser));
+    world->start();
+    while (world->event_count() + 1 < event && world->advance()) {
     }
+    if (event != 0) world->reseed(fork + 1, kept);
     while (world->now_us() <= kForkTimeFactor * times_us_.back() && world->advance()) {
     }
     const RunResult result = world->result();
@@ -165,7 +148,6 @@ class Blamer {
   const BlameOptions& options_;
   std::vector<Draw> decisions_;     // all decisions of the run
   std::vector<uint64_t> times_us_;  // by event
-  CheckpointStore checkpoints_;
   std::map<uint64_t, BlamePoint> points_;
   BlameResult blame_;
 };

@@ -1,6 +1,7 @@
 #include "sim/replay/debugger.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -8,29 +9,8 @@
 
 namespace vordb::sim {
 
-// Collects all decisions of the run so far.
-class Debugger::DecisionReplayer : public DecisionSink {
- public:
-  void on_draw(const Draw& drawn) override {
-    // After stepping backward, the later decisions are drawn again.
-    decisions_.resize(std::min<size_t>(decisions_.size(), drawn.number));
-    decisions_.push_back(drawn);
-  }
-  const std::vector<Draw>& all() const { return decisions_; }
-
- private:
-  std::vector<Draw> decisions_;
-};
-
 Debugger::Debugger(const Recording& recording, const Scenario& scenario)
-    : recording_(recording), decisions_(std::make_unique<DecisionReplayer>()) {
-  Chooser chooser(recording.run.seed);
-  chooser.replay_script(recording.script);
-  chooser.record_to(decisions_.get());
-  world_ = std::make_unique<World>(scenario, std::move(chooser));
-  world_->start();
-  checkpoints_.maybe_save(*world_);
-}
+    : recording_(recording), scenario_(scenario), world_(world_at(0)) {}
 
 Debugger::~Debugger() = default;
 
@@ -41,67 +21,75 @@ bool Debugger::advance(World& world) const {
   return world.advance();
 }
 
-std::unique_ptr<World> Debugger::world_at(uint64_t event) const {
-  VORDB_ASSERT(event <= causes_.size(), "the event must already have been handled");
-  std::unique_ptr<World> world = checkpoints_.restore(event);
-  while (world->event_count() < event) advance(*world);
+std::unique_ptr<World> Debugger::world_at(uint64_t event, DecisionSink* sink) const {
+  Chooser chooser(recording_.run.seed);
+  chooser.replay_script(recording_.script);
+  chooser.record_to(sink);
+  auto world = std::make_unique<World>(scenario_, std::move(chooser));
+  world->start();
+  while (world->event_count() < event && advance(*world)) {
+  }
   return world;
 }
 
-void Debugger::restore(uint64_t event) {
-  world_ = world_at(event);
-  world_->record_to(decisions_.get());
-  causes_.resize(event);
-  checkpoints_.discard_after(event);
-  previous_world_.reset();
-  last_event_.reset();
-  has_ended_ = false;
-}
-
 void Debugger::go_to(uint64_t event) {
-  // Going backward stops one event early, so that the loop saves the world before the target.
-  if (event <= this->event_count()) restore(event == 0 ? 0 : event - 1);
-  while (!has_ended_ && this->event_count() < event) {
-    checkpoints_.maybe_save(*world_);
-    if (this->event_count() + 1 == event) previous_world_ = std::make_unique<const World>(*world_);
-    if (!advance(*world_)) {
-      has_ended_ = true;
-    } else {
-      causes_.push_back(world_->last_event().cause);
-    }
+  // Both directions stop one event early, to observe the last one.
+  if (event <= event_count()) {
+    world_ = world_at(event == 0 ? 0 : event - 1);
+    causes_.resize(event_count());
+    previous_.clear();
+    last_event_.reset();
+    has_ended_ = false;
   }
-  if (this->event_count() == 0) return;
-  if (!previous_world_ || previous_world_->event_count() + 1 != this->event_count())
-    previous_world_ = world_at(this->event_count() - 1);
-  last_event_ = describe_next(*previous_world_);
+  if (event == 0 || world_->has_ended()) {
+    has_ended_ = event != 0;
+    return;
+  }
+  while (event_count() + 1 < event && advance(*world_))
+    causes_.push_back(world_->last_event().cause);
+  if (world_->has_ended()) {
+    go_to(event_count());
+    has_ended_ = true;
+    return;
+  }
+  previous_.clear();
+  for (uint32_t node = 0; node < world_->node_count(); ++node)
+    previous_.emplace_back(world_->node(node).start_id(), world_->node(node).shards());
+  last_event_ = describe_next(*world_);
+  causes_.push_back(world_->last_event().cause);
 }
 
-std::optional<TimelineEvent> Debugger::event_details(uint64_t event) const {
-  if (event == 0 || event > causes_.size()) return std::nullopt;
-  return describe_next(*world_at(event - 1));
+std::vector<TimelineEvent> Debugger::event_details(const std::vector<uint64_t>& events) const {
+  std::map<uint64_t, TimelineEvent> details;
+  const std::unique_ptr<World> world = world_at(0);
+  for (const uint64_t event : std::set(events.begin(), events.end())) {
+    VORDB_ASSERT(event != 0 && event <= causes_.size(), "the event must already have been handled");
+    while (world->event_count() + 1 < event) advance(*world);
+    details[event] = describe_next(*world).value();
+  }
+  std::vector<TimelineEvent> ordered;
+  ordered.reserve(events.size());
+  for (const uint64_t event : events) ordered.push_back(details[event]);
+  return ordered;
 }
 
-TimelineEvent Debugger::describe_next(const World& before) const {
-  World world(before);
+std::optional<TimelineEvent> Debugger::describe_next(World& world) const {
   Timeline timeline;
   TimelineWriter writer(timeline);
   writer.begin_at(world.event_count(), world.now_us());
   world.set_listener(&writer);
-  advance(world);
+  const bool has_advanced = advance(world);
+  world.set_listener(nullptr);
+  if (!has_advanced) return std::nullopt;
   timeline.events.at(0).phase = world.phase();
   return std::move(timeline.events[0]);
 }
 
 std::optional<uint64_t> Debugger::find(
     const std::function<bool(const TimelineEvent&)>& matches) const {
-  World world(*world_);
-  Timeline timeline;
-  TimelineWriter writer(timeline);
-  writer.begin_at(world.event_count(), world.now_us());
-  world.set_listener(&writer);
-  while (advance(world)) {
-    if (matches(timeline.events.back())) return timeline.events.back().number;
-    timeline.events.clear();
+  const std::unique_ptr<World> world = world_at(event_count());
+  while (const std::optional<TimelineEvent> event = describe_next(*world)) {
+    if (matches(*event)) return event->number;
   }
   return std::nullopt;
 }
@@ -126,12 +114,11 @@ std::vector<Debugger::Field> Debugger::state(uint32_t node, size_t max_bytes) co
 
 std::vector<Debugger::Field> Debugger::changes(size_t max_bytes) const {
   std::vector<Field> fields;
-  if (!previous_world_) return fields;
-  for (uint32_t node = 0; node < world_->node_count(); ++node) {
-    const std::vector<Shard>& old_shards = previous_world_->node(node).shards();
+  for (uint32_t node = 0; node < previous_.size(); ++node) {
+    const auto& [old_start_id, old_shards] = previous_[node];
     const std::vector<Shard>& new_shards = world_->node(node).shards();
     // The state of a process that has started or stopped is not comparable.
-    if (previous_world_->node(node).start_id() != world_->node(node).start_id()) continue;
+    if (old_start_id != world_->node(node).start_id()) continue;
     for (size_t shard = 0; shard < std::min(old_shards.size(), new_shards.size()); ++shard) {
       new_shards[shard].diff_values(old_shards[shard], max_bytes,
                                     [&](ActorId actor, std::string_view name,
@@ -172,12 +159,8 @@ Debugger::Branch Debugger::run_branch() const {
   Branch branch;
   RecordingWriter writer(recording_.run,
                          [&](std::string_view frame) { branch.recording += frame; });
-  const uint64_t draws = world_->decisions().draws();
-  for (const Draw& drawn : decisions_->all()) {
-    if (drawn.number < draws) writer.on_draw(drawn);
-  }
-  World world(*world_);
-  world.record_to(&writer);
+  const std::unique_ptr<World> replayed = world_at(0, &writer);
+  World& world = *replayed;
   while (advance(world)) {
     if (world.event_count() % kMarkInterval == 0)
       writer.add_mark({world.event_count(), world.trace_hash()});

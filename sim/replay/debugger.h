@@ -1,6 +1,6 @@
 // A time-travel debugger for recorded runs. It moves forward or backward to any event and shows the
 // state of each actor, the changes made by the event, and the pending events. It can also branch
-// the run by dropping a message that is in flight. Checkpoints make stepping backward cheap.
+// the run by dropping a message that is in flight. Going backward replays the run from its start.
 #pragma once
 
 #include <cstdint>
@@ -9,10 +9,10 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "sim/replay/checkpoint_store.h"
 #include "sim/replay/recording.h"
 #include "sim/replay/timeline.h"
 #include "sim/scenario/scenario.h"
@@ -38,9 +38,8 @@ class Debugger {
   // Moves forward or backward until `event` events have been handled or the run ends.
   void go_to(uint64_t event);
   void go_to_end() { go_to(UINT64_MAX); }
-  // Returns the details of a handled event, or nullopt if it has not been handled.
-  std::optional<TimelineEvent> event_details(uint64_t event) const;
-
+  // Returns the details of these events, in the same order. They must have been handled.
+  std::vector<TimelineEvent> event_details(const std::vector<uint64_t>& events) const;
   // Returns the number of the next event that satisfies `matches`, or nullopt if there is none.
   std::optional<uint64_t> find(const std::function<bool(const TimelineEvent&)>& matches) const;
 
@@ -79,23 +78,20 @@ class Debugger {
   Branch run_branch() const;
 
  private:
-  class DecisionReplayer;
-
   absl::Status set_dropped(uint64_t id, bool is_dropped);
   // Handles the next event. Returns false if there is none.
   bool advance(World& world) const;
-  // Describes the next event of `before` by running it on a copy.
-  TimelineEvent describe_next(const World& before) const;
-  // Reconstructs the world after `event` events, which must already have been handled.
-  std::unique_ptr<World> world_at(uint64_t event) const;
-  void restore(uint64_t event);
+  // Handles the next event, and returns its details; nullopt if there is none.
+  std::optional<TimelineEvent> describe_next(World& world) const;
+  // Replays the first `event` events, which must already have been handled.
+  std::unique_ptr<World> world_at(uint64_t event, DecisionSink* sink = nullptr) const;
 
   const Recording& recording_;
+  const Scenario& scenario_;
   std::unique_ptr<World> world_;
-  std::unique_ptr<const World> previous_world_;  // before the last event; null at the start
-  std::unique_ptr<DecisionReplayer> decisions_;
+  // The process and the shards of each node before the last event; empty at the start.
+  std::vector<std::pair<uint32_t, std::vector<Shard>>> previous_;
   std::optional<TimelineEvent> last_event_;
-  CheckpointStore checkpoints_;
   std::vector<uint64_t> causes_;    // the cause of each handled event
   std::set<uint64_t> dropped_ids_;  // ids of the arrival events of dropped messages
   bool has_ended_ = false;

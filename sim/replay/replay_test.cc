@@ -126,22 +126,6 @@ TEST_CASE("replay: an incomplete recording is replayed and then continued from i
   }
 }
 
-TEST_CASE("replay: a copy of a replaying world continues the replay") {
-  const Recorded run = recorded("everything", 4);
-  const Recording recording = run.recording();
-  Replay replay(recording, run.scenario);
-  while (replay.world().event_count() < run.result.events / 2) REQUIRE(replay.advance());
-  World copy(replay.world());
-  World other(replay.world());
-  other.reseed(99);
-  while (copy.advance()) {
-  }
-  while (other.advance()) {
-  }
-  CHECK(copy.result().hash == run.result.hash);
-  CHECK(other.result().hash != run.result.hash);
-}
-
 TEST_CASE("replay: a diverging decision is reported with its number and event") {
   const Recorded run = recorded("one-node-crashes", 5);
   const std::pair<Decision, size_t> cases[] = {{Decision::kKey, 30},

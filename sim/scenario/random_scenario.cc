@@ -33,6 +33,7 @@ class ScenarioDrawer {
     draw_buckets();
     draw_operations();
     draw_redis();
+    draw_connections();
     draw_faults();
     return json_.dump();
   }
@@ -72,6 +73,10 @@ class ScenarioDrawer {
     maybe_set(25, sites, "kbit_per_s", {2'000, 10'000});
     maybe_set(25, sites, "loss_per_million", {1'000, 20'000});
     pinned_site_ = between(0, sites_ - 1);
+    has_slow_site_ = sites_ > 1 && !is_planned_ && chance(6 * sites_);
+    if (!has_slow_site_) return;
+    sites["throttled_kbit_per_s"] = pick({300, 1'000});
+    maybe_set(60, sites, "proxy_buffer_bytes", {1'000'000});
   }
 
   // W and R are rarely above the number of nodes, where no request could succeed.
@@ -137,7 +142,7 @@ class ScenarioDrawer {
 
   void draw_buckets() {
     // A cache: many large values that expire soon. They can exceed the capacity of a disk.
-    if (chance(is_planned_ ? 30 : 12)) {
+    if (has_slow_site_ || chance(is_planned_ ? 30 : 12)) {
       add_bucket(BucketType::kLww, false)
           .update({{"keys", 150}, {"max_value_bytes", 4'000}, {"ttl_seconds", pick({1, 3})}});
       json_["clients"]["hot_key_per_million"] = 0;
@@ -219,6 +224,17 @@ class ScenarioDrawer {
     }
   }
 
+  void draw_connections() {
+    Json& json = json_["connections"] = Json::object();
+    maybe_set(30, json, "shutdown_delay_ms", {300, 1'500});
+    if (is_planned_ || !chance(20)) return;
+    json["attack_per_million"] = pick({100'000, 500'000});
+    maybe_set(50, json, "max_connections", {40 * json_["node"]["shards"].get<uint64_t>()});
+    maybe_set(60, json, "max_held_bytes", {300'000});
+    maybe_set(50, json, "idle_timeout_ms", {2'000});
+    json_["cost"]["match_step_ns"] = 25;
+  }
+
   bool is_possible(FaultKind kind) const {
     if (kind == FaultKind::kTargetedCrash || (is_planned_ && !is_planned_change(kind)))
       return false;
@@ -294,6 +310,7 @@ class ScenarioDrawer {
   Json json_;
   bool is_planned_ = false;  // nothing fails
   bool is_buffered_ = false;
+  bool has_slow_site_ = false;  // its links carry less than the clients may write
   uint64_t sites_ = 1;
   uint64_t pinned_site_ = 0;  // serves the keys whose order is checked
   uint64_t round_trip_ms_ = 0;

@@ -141,7 +141,8 @@ bool has_only_planned_changes(const Scenario& scenario) {
   return plan.targeted_crash_per_million == 0 && plan.max_random_knobs == 0 &&
          plan.fault_points_per_million == 0 && scenario.permanent_faults_ms == 0 &&
          scenario.open_loop.rate == 0 && scenario.timeline.empty() &&
-         scenario.disk_capacity_bytes == 0;
+         scenario.disk_capacity_bytes == 0 && scenario.sites.throttled_kbit_per_s == 0 &&
+         scenario.connections.attack_per_million == 0;
 }
 
 uint64_t round_trip_us(const Scenario& scenario) {

@@ -13,6 +13,7 @@
 #include "core/api/node_options.h"
 #include "core/base/fields.h"
 #include "sim/checkers/findings.h"
+#include "sim/machine/connection_plan.h"
 #include "sim/machine/cpu_cost.h"
 #include "sim/machine/link_matrix.h"
 #include "sim/random/fault_kinds.h"
@@ -54,9 +55,10 @@ struct RedisPlan {
 // The sites of a scenario. Machine m is in site m % names.size().
 struct SitePlan {
   std::vector<std::string> names;
-  std::vector<WanLink> links;  // a square matrix, indexed by source and target
-  bool are_zones = false;      // the nodes get the name as their `zone`, and form one site
-  VORDB_FIELDS(SitePlan, names, links, are_zones)
+  std::vector<WanLink> links;         // a square matrix, indexed by source and target
+  bool are_zones = false;             // the nodes get the name as their `zone`, and form one site
+  uint64_t throttled_kbit_per_s = 0;  // of the first site's links during the load; 0: unchanged
+  VORDB_FIELDS(SitePlan, names, links, are_zones, throttled_kbit_per_s)
 };
 
 struct Scenario {
@@ -88,6 +90,7 @@ struct Scenario {
   WorkloadPlan workload;
   OpenLoopPlan open_loop;
   RedisPlan redis;
+  ConnectionPlan connections;
   CpuCost cost;
   FaultPlan faults;
   std::vector<ScriptedStep> timeline;
@@ -106,7 +109,7 @@ struct Scenario {
   } minimum;
   VORDB_FIELDS(Scenario, text, name, seed, duration_ms, permanent_faults_ms, settle_ms, converge_ms,
                node, disk_capacity_bytes, nodes, sites, durability, workload, open_loop, redis,
-               cost, faults, timeline, enable_canary, minimum)
+               connections, cost, faults, timeline, enable_canary, minimum)
 };
 
 // Whether a bucket or the Redis clients depend on the site, so that it is never removed.

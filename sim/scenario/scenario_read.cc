@@ -111,11 +111,20 @@ void read_open_loop(const Json& json, OpenLoopPlan& plan) {
   }
 }
 
+void read_connections(const Json& json, ConnectionPlan& plan) {
+  read_number(json, "max_connections", plan.max_connections);
+  read_number(json, "max_held_bytes", plan.max_held_bytes);
+  read_number(json, "idle_timeout_ms", plan.idle_timeout_ms);
+  read_number(json, "shutdown_delay_ms", plan.shutdown_delay_ms);
+  read_number(json, "attack_per_million", plan.attack_per_million);
+}
+
 void read_cost(const Json& json, CpuCost& cost) {
   read_number(json, "event_us", cost.event_us);
   read_number(json, "record_us", cost.record_us);
   read_number(json, "byte_ns", cost.byte_ns);
   read_number(json, "message_us", cost.message_us);
+  read_number(json, "match_step_ns", cost.match_step_ns);
   read_number(json, "script_step_us", cost.script_step_us);
 }
 
@@ -160,6 +169,7 @@ void read_wan_link(const Json& json, WanLink& link) {
   read_number(json, "round_trip_ms", link.round_trip_ms);
   read_number(json, "kbit_per_s", link.kbit_per_s);
   read_number(json, "loss_per_million", link.loss_per_million);
+  read_number(json, "proxy_buffer_bytes", link.proxy_buffer_bytes);
 }
 
 // Returns the number of sites for an unknown name, which check_site_names() reports.
@@ -174,6 +184,7 @@ void read_sites(const Json& root, Scenario& scenario) {
   SitePlan& sites = scenario.sites;
   read_value(json, "names", sites.names);
   read_value(json, "as_zones", sites.are_zones);
+  read_number(json, "throttled_kbit_per_s", sites.throttled_kbit_per_s);
   const size_t count = sites.names.size();
   if (count == 0) return;
   WanLink defaults;
@@ -321,6 +332,7 @@ Scenario read_scenario(const Json& json) {
               scenario.redis.large_key_per_million);
   read_number(child_of(json, "redis"), "flush_every_ms", scenario.redis.flush_every_ms);
   read_value(child_of(json, "redis"), "commands", scenario.redis.commands);
+  read_connections(child_of(json, "connections"), scenario.connections);
   read_cost(child_of(json, "cost"), scenario.cost);
   read_faults(child_of(json, "faults"), scenario.faults);
   read_sites(json, scenario);

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "sim/checkers/call.h"
-#include "sim/random/bound_ref.h"
+#include "sim/machine/binary_clients.h"
 #include "sim/random/chooser.h"
 #include "sim/workload/client_wire.h"
 #include "sim/workload/malicious_client.h"
@@ -33,7 +33,7 @@ class ClientHost {
   // decreases during a run.
   virtual uint32_t node_count() const = 0;
   // Sends a request to a node. Returns false if the connection is refused and nothing was sent.
-  virtual bool send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) = 0;
+  virtual bool send_request(uint32_t node, const BinaryRequest& request) = 0;
   // Chooses the user for a generated call.
   virtual UserId pick_user(const ChoiceStream& choices) const = 0;
   // Schedules a call to the client's on_wakeup().
@@ -96,18 +96,6 @@ class SimClient {
             const Workload& workload, Chooser& chooser, OracleDispatcher& oracles,
             ClientStats& stats, ClientHost& host);
 
-  // Rebinds the references after the simulation has been copied (see BoundRef).
-  void attach(const Workload& workload, Chooser& chooser, OracleDispatcher& oracles,
-              ClientStats& stats, ClientHost& host) {
-    workload_.bind(workload);
-    choices_.bind(chooser);
-    call_choices_.bind(chooser);
-    pipeline_choices_.bind(chooser);
-    oracles_.bind(oracles);
-    stats_.bind(stats);
-    host_.bind(host);
-  }
-
   void set_mode(Mode mode) { mode_ = mode; }
   // Sets the calls to make, in order, in mode kScript. Each is retried until it gets a final
   // response.
@@ -118,7 +106,9 @@ class SimClient {
   // Handles a response. `before_crash` means that the node crashed after sending the response.
   void on_response(std::string_view bytes, bool before_crash);
   // Whether this response must be delivered without delay, because it starts a pipelined call.
-  bool needs_immediate_delivery(std::string_view bytes) const;
+  bool needs_immediate_delivery(uint32_t request_id) const {
+    return pipelined_call_ && is_waiting_ && request_id == request_id_;
+  }
   // Reports that a node crashed and will not respond to its open requests.
   void on_node_crash(uint32_t node);
   // Reports that the connection is closed.
@@ -197,13 +187,13 @@ class SimClient {
   const uint32_t index_;
   const WorkloadPlan& plan_;
   const WorkloadKeyspace& keyspace_;
-  BoundRef<const Workload> workload_;
+  const Workload& workload_;
   ChoiceStream choices_;
   ChoiceStream call_choices_;      // generates calls
   ChoiceStream pipeline_choices_;  // generates pipelined calls
-  BoundRef<OracleDispatcher> oracles_;
-  BoundRef<ClientStats> stats_;
-  BoundRef<ClientHost> host_;
+  OracleDispatcher& oracles_;
+  ClientStats& stats_;
+  ClientHost& host_;
 
   Mode mode_ = Mode::kIdle;
   std::optional<Call> current_call_;

@@ -68,6 +68,7 @@ ErrorCode code_of(std::string_view code) {
   if (code == "UNAVAILABLE") return ErrorCode::kUnavailable;
   if (code == "DISK_FULL") return ErrorCode::kDiskFull;
   if (code == "CORRUPT") return ErrorCode::kCorrupt;
+  if (code == "UNAUTHENTICATED") return ErrorCode::kUnauthenticated;
   if (code == "FORBIDDEN") return ErrorCode::kForbidden;
   return ErrorCode::kBadRequest;
 }

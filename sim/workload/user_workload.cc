@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "core/node/access/secret_hash.h"
+
 namespace vordb::sim {
 
 void UserWorkload::on_configuration(const Configuration& configuration) {
@@ -10,6 +12,9 @@ void UserWorkload::on_configuration(const Configuration& configuration) {
   current_users_.clear();
   for (const User& user : configuration.users) {
     current_users_.push_back(user.id);
+    // During a rotation, some users keep the old secret until it is revoked.
+    credentials_[user.id] = {user.name,
+                             secrets_.at(user.secret_hashes[user.id % user.secret_hashes.size()])};
     if (user.id > all_users_.back()) all_users_.push_back(user.id);
   }
 }
@@ -19,6 +24,12 @@ UserId UserWorkload::pick_user(const ChoiceStream& choices) const {
   const bool any = current_users_.empty() || choices.chance(Decision::kAllowDeletedUser, 200'000);
   const std::vector<UserId>& candidates = any ? all_users_ : current_users_;
   return candidates[size_t(choices.below(Decision::kUser, candidates.size()))];
+}
+
+std::optional<Credentials> UserWorkload::credentials_of(UserId user) const {
+  if (plan_.users == 0 || user == kNoUser) return std::nullopt;
+  return user == kAdminUser ? Credentials{std::string(kAdminName), kAdminSecret}
+                            : credentials_.at(user);
 }
 
 Grant UserWorkload::pick_grant(const ChoiceStream& choices) const {
@@ -52,8 +63,9 @@ ClusterChange UserWorkload::next_change(const Configuration& configuration,
     change.kind = Kind::kFinishRotation;
   if (change.kind == Kind::kRevoke && user->grants.empty()) change.kind = Kind::kGrant;
   if (change.kind == Kind::kCreate || change.kind == Kind::kRotate) {
-    change.secret_hash = std::to_string(change_count_);
-    change.secret_hash.resize(kSecretHashBytes, '.');
+    const std::string secret = "secret " + std::to_string(change_count_);
+    change.secret_hash = sha256(secret);
+    secrets_[change.secret_hash] = secret;
   }
   if (change.kind == Kind::kCreate || change.kind == Kind::kGrant) {
     for (int i = 0; i < 2; ++i) change.grants.push_back(pick_grant(choices));

@@ -59,7 +59,7 @@ void AvailabilityProbe::step(const std::vector<SimNode*>& nodes, uint64_t now_us
     SimNode& node = *nodes[write.node];
     if (!node.is_up() || std::exchange(write.is_in_flight, true)) continue;
     if (write.first_sent_us == 0) write.first_sent_us = now_us;
-    node.submit_redis_request(kFirstClient + tag, tag, write.request);
+    node.submit_direct_request(kFirstClient + tag, tag, write.request);
   }
 }
 

@@ -56,7 +56,7 @@ void BucketChangeLoad::send_request(FaultHost& host, const ChoiceStream& choices
   request.key = absl::StrCat("set", key);
   if (!is_read) request.elements = {absl::StrCat(last_tag_)};
   host.machine(destination.machine)
-      .submit_redis_request(kFirstClient + uint32_t(client), last_tag_, std::move(request));
+      .submit_direct_request(kFirstClient + uint32_t(client), last_tag_, std::move(request));
 }
 
 void BucketChangeLoad::record_reply(uint32_t client, uint32_t tag, const ClientReply& reply,
@@ -82,23 +82,24 @@ void BucketChangeLoad::record_reply(uint32_t client, uint32_t tag, const ClientR
   known.insert(known.end(), returned.begin(), returned.end());
 }
 
-// A command has returned once the node that committed it shows no pending change, as in production.
 void BucketChangeLoad::continue_change(FaultHost& host, const ChoiceStream& choices,
                                        Destination destination, uint64_t now_us) {
   if (command_ && command_->destination && command_->destination->has_ended(host))
     command_ = Command{command_->update};
-  if (command_ && command_->is_committed) {
+  if (command_ && command_->has_returned) {
+    if (is_strict(command_->update) && strict_period_ == 0) strict_period_ = ++periods_;
+    command_.reset();
+    next_command_us_ = now_us + choices.below(Decision::kDuration, kMaxCommandPauseUs);
+  } else if (command_ && command_->destination) {
+    // Sometimes the next command replaces a change that has been committed, but is still pending.
     const auto configuration =
         host.machine(command_->destination->machine).shards()[0].configuration();
     const Bucket* bucket = configuration->bucket(std::string_view(bucket_->name));
-    const bool has_returned = bucket && !bucket->change;
-    if (has_returned && is_strict(command_->update) && strict_period_ == 0)
-      strict_period_ = ++periods_;
-    // Sometimes the next command replaces a change that is still pending.
-    if (!has_returned && !choices.chance(Decision::kOperation, 2'000)) return;
-    command_.reset();
-    next_command_us_ =
-        has_returned ? now_us + choices.below(Decision::kDuration, kMaxCommandPauseUs) : 0;
+    const BucketUpdate& update = command_->update;
+    if (bucket && bucket->change && bucket->change->to.write == update.write_quorum &&
+        bucket->change->to.read == update.read_quorum &&
+        choices.chance(Decision::kOperation, 2'000))
+      command_.reset();
   }
   if (now_us < next_command_us_ || (command_ && command_->destination)) return;
   if (!command_) {
@@ -113,14 +114,14 @@ void BucketChangeLoad::continue_change(FaultHost& host, const ChoiceStream& choi
   }
   command_->destination = destination;
   next_command_us_ = now_us + 20 * kStepUs;  // for a retry
-  ClusterChange change{ClusterChange::Kind::kBucket, kRequestId, "", /*accept_loss=*/true};
+  ClusterChange change{ClusterChange::Kind::kBucket, ++last_request_id_, "", /*accept_loss=*/true};
   change.bucket = command_->update;
   host.machine(destination.machine).change_cluster(change);
 }
 
 void BucketChangeLoad::record_command_reply(const ClusterChangeReply& reply) {
-  if (!command_) return;
-  command_->is_committed = !reply.error;
+  if (!command_ || reply.request != last_request_id_) return;
+  command_->has_returned = !reply.error;
   if (reply.error) command_->destination.reset();
 }
 

@@ -24,7 +24,7 @@ class BucketChangeLoad {
  public:
   static constexpr uint64_t kStepUs = 5'000;
   static constexpr uint32_t kFirstClient = 1 << 20;
-  static constexpr uint64_t kRequestId = UINT64_MAX - 1;  // of its admin commands
+  static constexpr uint64_t kFirstRequestId = uint64_t{1} << 48;  // of its admin commands
 
   explicit BucketChangeLoad(const Scenario& scenario);
 
@@ -57,7 +57,7 @@ class BucketChangeLoad {
   struct Command {
     BucketUpdate update;
     std::optional<Destination> destination;  // set once it is sent
-    bool is_committed = false;
+    bool has_returned = false;
   };
 
   void send_request(FaultHost& host, const ChoiceStream& choices, Destination destination);
@@ -75,6 +75,7 @@ class BucketChangeLoad {
   uint32_t last_tag_ = 0;
   std::map<uint32_t, std::vector<std::string>> known_;  // by key: acknowledged or returned elements
   std::optional<Command> command_;
+  uint64_t last_request_id_ = kFirstRequestId;
   uint64_t next_command_us_ = 0;
   uint64_t strict_period_ = 0;  // identifies the period in which the guarantee holds; 0: none
   uint64_t periods_ = 0;

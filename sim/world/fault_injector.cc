@@ -63,7 +63,7 @@ void FaultInjector::stop(uint64_t now_us) {
   ++period_;
   rates_.disarm_all(now_us);
   for (uint32_t machine = 0; machine < limits_.machines; ++machine) {
-    SimNode& node = host_->machine(machine);
+    SimNode& node = host_.machine(machine);
     node.time().set_drift(0);
     node.disk().set_space(SimDiskImage::SpaceLevel::kSufficient);
     node.disk().knobs() = SimDiskKnobs{};
@@ -71,7 +71,7 @@ void FaultInjector::stop(uint64_t now_us) {
     machine_faults_[machine].no_space.end(now_us);
   }
   correct_clocks();
-  host_->links().clear_faults();
+  host_.links().clear_faults();
   if (active_network_faults_ > 0) network_fault_end_us_ = now_us;
   active_network_faults_ = scripted_partitions_ = 0;
 }
@@ -107,7 +107,7 @@ void FaultInjector::set_disk_corrupt(uint32_t machine, bool corrupt, uint64_t no
 }
 
 void FaultInjector::schedule_next(FaultKind kind) {
-  host_->schedule_fault(
+  host_.schedule_fault(
       kind, 0, 1 + timing_choices(kind).below(Decision::kFaultDelay, longest_wait_us(plan_, kind)),
       false);
 }
@@ -136,9 +136,9 @@ void FaultInjector::step_clock(uint32_t machine) {
   int64_t& offset_ms = machine_faults_[machine].clock_offset_ms;
   if (offset_ms + by_ms > limit_ms || offset_ms + by_ms < -limit_ms) by_ms = -by_ms;
   offset_ms += by_ms;
-  host_->machine(machine).time().step(by_ms);
-  host_->trace_fault(FaultKind::kClockStep,
-                     std::to_string(by_ms) + " ms at n" + std::to_string(machine), 0);
+  host_.machine(machine).time().step(by_ms);
+  host_.trace_fault(FaultKind::kClockStep,
+                    std::to_string(by_ms) + " ms at n" + std::to_string(machine), 0);
 }
 
 // The end of the fault names machine 1, and the end of its cut machine 0.
@@ -147,7 +147,7 @@ void FaultInjector::set_wrong_clocks(uint64_t now_us) {
   const ChoiceStream choices = injection_choices(kind);
   // A faulty time source usually fails again, so the other machines keep their guarantees.
   if (wrong_clocks_.empty() || choices.chance(Decision::kHasSeveralVictims, 200'000))
-    wrong_clocks_ = draw_victims(choices, host_->machines_in_service(), limits_.sites);
+    wrong_clocks_ = draw_victims(choices, host_.machines_in_service(), limits_.sites);
   const std::vector<uint32_t>& victims = wrong_clocks_;
   // The effect of a large error outlasts the load.
   const uint64_t scale = choices.chance(Decision::kIsClockStepLarge, 500'000) ? 4 : 1;
@@ -157,25 +157,25 @@ void FaultInjector::set_wrong_clocks(uint64_t now_us) {
   const uint64_t duration_us = 1 + choices.below(Decision::kDuration, 20 * limits_.heartbeat_us);
   std::string text = std::to_string(error_ms) + " ms at";
   for (const uint32_t machine : victims) {
-    host_->machine(machine).time().set_error_ms(error_ms);
+    host_.machine(machine).time().set_error_ms(error_ms);
     text += " n" + std::to_string(machine);
   }
   has_wrong_clock_ = true;
   ++stats_.injections[size_t(kind)];
-  host_->trace_fault(kind, text, duration_us);
+  host_.trace_fault(kind, text, duration_us);
   record_and_rearm(kind, now_us, now_us + duration_us);
-  host_->schedule_fault(kind, 1, duration_us, true);
+  host_.schedule_fault(kind, 1, duration_us, true);
   if (choices.chance(Decision::kCutOffVictims, 500'000)) cut_off(kind, victims);
   // A process that starts with a wrong clock has no earlier reading that contradicts it.
   if (!choices.chance(Decision::kIsKill, 600'000)) return;
   for (const uint32_t machine : victims)
-    host_->crash(machine, SimDiskImage::CrashKind::kKill, "restart with a wrong clock");
+    host_.crash(machine, SimDiskImage::CrashKind::kKill, "restart with a wrong clock");
 }
 
 void FaultInjector::correct_clocks() {
   if (!std::exchange(has_wrong_clock_, false)) return;
   for (uint32_t machine = 0; machine < limits_.machines; ++machine)
-    host_->machine(machine).time().set_error_ms(0);
+    host_.machine(machine).time().set_error_ms(0);
 }
 
 void FaultInjector::cut_off(FaultKind kind, const std::vector<uint32_t>& machines) {
@@ -183,8 +183,8 @@ void FaultInjector::cut_off(FaultKind kind, const std::vector<uint32_t>& machine
       1 + injection_choices(kind).below(Decision::kDuration, 3'000'000 + 30 * limits_.heartbeat_us);
   const std::string text = network_.cut_off(kind, machines);
   ++active_network_faults_;
-  host_->trace_fault(kind, text + " for " + std::to_string(duration_us) + " us", duration_us);
-  host_->schedule_fault(kind, 0, duration_us, true);
+  host_.trace_fault(kind, text + " for " + std::to_string(duration_us) + " us", duration_us);
+  host_.schedule_fault(kind, 0, duration_us, true);
 }
 
 void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool is_end, uint64_t now_us) {
@@ -197,16 +197,16 @@ void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool is_end, uint64
     return targeted ? void() : schedule_next(kind);
   }
   if (is_network_fault(kind)) return inject_network(kind, now_us);
-  if (is_planned_change(kind) && !host_->allows_planned_change(kind)) {
+  if (is_planned_change(kind) && !host_.allows_planned_change(kind)) {
     rates_.record_due(kind, now_us);
-    return host_->schedule_fault(kind, 0, kRetryUs, false);
+    return host_.schedule_fault(kind, 0, kRetryUs, false);
   }
   if (kind == FaultKind::kWrongClock) return set_wrong_clocks(now_us);
   // In a cluster, bit rot is handled like the loss of a disk.
   const bool loses_disk = kind == FaultKind::kBitRot && limits_.machines > 1;
   if (is_membership_fault(kind) || is_address_fault(kind) || damages_record(kind) || loses_disk) {
     rates_.record_due(kind, now_us);
-    if (!host_->change_membership(kind)) return host_->schedule_fault(kind, 0, kRetryUs, false);
+    if (!host_.change_membership(kind)) return host_.schedule_fault(kind, 0, kRetryUs, false);
     ++stats_.injections[size_t(kind)];
     rates_.arm(kind, now_us);
     return schedule_next(kind);
@@ -215,35 +215,35 @@ void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool is_end, uint64
   const bool has_duration = kind == FaultKind::kNoSpace;
   if (!targeted && !has_duration) schedule_next(kind);
   if (!has_duration) record_and_rearm(kind, now_us, now_us);
-  const std::vector<uint32_t> candidates = host_->machines_in_service();
+  const std::vector<uint32_t> candidates = host_.machines_in_service();
   if (candidates.empty()) return;
   if (kind == FaultKind::kCrashAll) {
     ++stats_.injections[size_t(kind)];
-    for (const uint32_t one : candidates) host_->crash(one, crash_kind(kind), "crash of all nodes");
+    for (const uint32_t one : candidates) host_.crash(one, crash_kind(kind), "crash of all nodes");
     return;
   }
   if (!targeted)
     machine =
         candidates[size_t(injection_choices(kind).below(Decision::kTarget, candidates.size()))];
-  if (!host_->machine(machine).is_up() && kind != FaultKind::kClockStep && !has_duration) return;
+  if (!host_.machine(machine).is_up() && kind != FaultKind::kClockStep && !has_duration) return;
   ++stats_.injections[size_t(kind)];
   inject(kind, machine, now_us);
 }
 
 void FaultInjector::end(FaultKind kind, uint32_t machine, uint64_t now_us) {
-  if (kind == FaultKind::kPause) return host_->reset_connections(machine);
+  if (kind == FaultKind::kPause) return host_.reset_connections(machine);
   if (kind == FaultKind::kWrongClock && machine == 1) {
     correct_clocks();
   } else if (kind != FaultKind::kNoSpace) {
     network_.end(kind);
     --active_network_faults_;
     network_fault_end_us_ = now_us;
-    if (!is_network_fault(kind)) return host_->trace_fault(kind, "the cut has ended", 0);
+    if (!is_network_fault(kind)) return host_.trace_fault(kind, "the cut has ended", 0);
   } else {
     machine_faults_[machine].no_space.end(now_us);
-    host_->machine(machine).disk().set_space(SimDiskImage::SpaceLevel::kSufficient);
+    host_.machine(machine).disk().set_space(SimDiskImage::SpaceLevel::kSufficient);
   }
-  host_->trace_fault(kind, "ended", 0);
+  host_.trace_fault(kind, "ended", 0);
   schedule_next(kind);
   follow_with_change(kind);
 }
@@ -258,21 +258,21 @@ void FaultInjector::follow_with_change(FaultKind ended) {
   const ChoiceStream choices = injection_choices(ended);
   if (kinds.empty() || !choices.chance(Decision::kInjectFault, 250'000)) return;
   const FaultKind kind = kinds[choices.below(Decision::kTarget, kinds.size())];
-  stats_.injections[size_t(kind)] += host_->change_membership(kind);
+  stats_.injections[size_t(kind)] += host_.change_membership(kind);
 }
 
 void FaultInjector::inject_network(FaultKind kind, uint64_t now_us) {
   const uint64_t usual_us =
       50'000 + draw_length(injection_choices(kind), 150'000, kMaxNetworkFaultUs, 1'500'000);
   const uint64_t duration_us = draw_long_duration(injection_choices(kind), plan_, usual_us);
-  const std::string text = network_.begin(kind, host_->machines_in_service(), now_us + duration_us);
+  const std::string text = network_.begin(kind, host_.machines_in_service(), now_us + duration_us);
   rates_.record_due(kind, now_us);
-  if (text.empty()) return host_->schedule_fault(kind, 0, kRetryUs, false);
+  if (text.empty()) return host_.schedule_fault(kind, 0, kRetryUs, false);
   rates_.arm(kind, now_us + duration_us);
   ++stats_.injections[size_t(kind)];
   ++active_network_faults_;
-  host_->trace_fault(kind, text + " for " + std::to_string(duration_us) + " us", duration_us);
-  host_->schedule_fault(kind, 0, duration_us, true);
+  host_.trace_fault(kind, text + " for " + std::to_string(duration_us) + " us", duration_us);
+  host_.schedule_fault(kind, 0, duration_us, true);
 }
 
 void FaultInjector::record_stall(uint64_t now_us, uint64_t duration_us) {
@@ -282,60 +282,60 @@ void FaultInjector::record_stall(uint64_t now_us, uint64_t duration_us) {
 
 void FaultInjector::pause(uint32_t machine, uint64_t now_us, uint64_t duration_us) {
   record_stall(now_us, duration_us);
-  host_->machine(machine).pause(now_us + duration_us);
+  host_.machine(machine).pause(now_us + duration_us);
   if (duration_us > kSilentHeartbeats * limits_.heartbeat_us)
-    host_->schedule_fault(FaultKind::kPause, machine, duration_us - kResetLeadUs, true);
-  host_->trace_fault(FaultKind::kPause,
-                     std::to_string(duration_us) + " us at n" + std::to_string(machine),
-                     duration_us);
+    host_.schedule_fault(FaultKind::kPause, machine, duration_us - kResetLeadUs, true);
+  host_.trace_fault(FaultKind::kPause,
+                    std::to_string(duration_us) + " us at n" + std::to_string(machine),
+                    duration_us);
 }
 
 void FaultInjector::partition(uint32_t machine, const std::vector<uint32_t>& others,
                               const std::string& text, uint64_t duration_us) {
   for (uint32_t other = 0; other < limits_.machines; ++other) {
     if (!others.empty() && std::find(others.begin(), others.end(), other) == others.end()) continue;
-    host_->links().cut(kScriptedCutCause, machine, other, 0);
-    host_->links().cut(kScriptedCutCause, other, machine, 0);
+    host_.links().cut(kScriptedCutCause, machine, other, 0);
+    host_.links().cut(kScriptedCutCause, other, machine, 0);
   }
   ++scripted_partitions_;
   ++active_network_faults_;
-  host_->trace_fault(FaultKind::kSplit, text, duration_us);
+  host_.trace_fault(FaultKind::kSplit, text, duration_us);
 }
 
 void FaultInjector::heal_partitions(uint64_t now_us) {
-  host_->links().heal(kScriptedCutCause);
+  host_.links().heal(kScriptedCutCause);
   active_network_faults_ -= std::exchange(scripted_partitions_, 0);
   network_fault_end_us_ = now_us;
 }
 
 // Upgrades `machine`, or the next one that still runs the previous version.
 void FaultInjector::upgrade_next(uint32_t machine) {
-  const std::vector<uint32_t> candidates = host_->machines_in_service();
+  const std::vector<uint32_t> candidates = host_.machines_in_service();
   const auto drawn = std::find(candidates.begin(), candidates.end(), machine);
   for (size_t i = 0; i < candidates.size(); ++i) {
     const uint32_t one = candidates[(size_t(drawn - candidates.begin()) + i) % candidates.size()];
-    if (host_->machine(one).is_upgraded()) continue;
-    host_->machine(one).upgrade();
-    return host_->restart(one);
+    if (host_.machine(one).is_upgraded()) continue;
+    host_.machine(one).upgrade();
+    return host_.restart(one);
   }
 }
 
 void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
-  SimNode& node = host_->machine(machine);
+  SimNode& node = host_.machine(machine);
   const std::string where = " at n" + std::to_string(machine);
   switch (kind) {
     case FaultKind::kCrash:
-      return host_->crash(machine, SimDiskImage::CrashKind::kKill, "crash");
+      return host_.crash(machine, SimDiskImage::CrashKind::kKill, "crash");
     case FaultKind::kPowerLoss:
-      return host_->crash(machine, SimDiskImage::CrashKind::kPowerLoss, "power loss");
+      return host_.crash(machine, SimDiskImage::CrashKind::kPowerLoss, "power loss");
     case FaultKind::kTargetedCrash:
-      return host_->crash(machine, crash_kind(kind), "targeted crash");
+      return host_.crash(machine, crash_kind(kind), "targeted crash");
     case FaultKind::kClockStep:
       return step_clock(machine);
     case FaultKind::kClockDrift: {
       const int32_t ppm = int32_t(injection_choices(kind).below(Decision::kClockDrift, 1001)) - 500;
       node.time().set_drift(ppm);
-      return host_->trace_fault(kind, std::to_string(ppm) + " ppm" + where, 0);
+      return host_.trace_fault(kind, std::to_string(ppm) + " ppm" + where, 0);
     }
     case FaultKind::kPause: {
       const uint64_t usual_us =
@@ -348,7 +348,7 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
       record_stall(now_us, duration_us);
       disk_stall_end_us_ = std::max(disk_stall_end_us_, now_us + duration_us);
       node.disk().stall(now_us + duration_us);
-      return host_->trace_fault(kind, std::to_string(duration_us) + " us" + where, duration_us);
+      return host_.trace_fault(kind, std::to_string(duration_us) + " us" + where, duration_us);
     }
     case FaultKind::kNoSpace: {
       machine_faults_[machine].no_space.is_active = true;
@@ -363,28 +363,28 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
       const char* const left = full     ? "the disk is full"
                                : little ? "free space is below half of the reserve"
                                         : "free space is below the reserve";
-      host_->trace_fault(kind, left + where, duration_us);
+      host_.trace_fault(kind, left + where, duration_us);
       record_and_rearm(kind, now_us, now_us + duration_us);
-      return host_->schedule_fault(kind, machine, duration_us, true);
+      return host_.schedule_fault(kind, machine, duration_us, true);
     }
     case FaultKind::kSyncFailure:
       node.disk().fail_next_write();
-      return host_->trace_fault(kind, "the next write fails" + where, 0);
+      return host_.trace_fault(kind, "the next write fails" + where, 0);
     case FaultKind::kReadError:
       machine_faults_[machine].corruption.is_active = true;
       node.disk().fail_next_read();
-      return host_->trace_fault(kind, "the next read fails" + where, 0);
+      return host_.trace_fault(kind, "the next read fails" + where, 0);
     case FaultKind::kUpgrade:
       return upgrade_next(machine);
     case FaultKind::kRestart:
-      return host_->restart(machine);
+      return host_.restart(machine);
     case FaultKind::kBitRot: {
       machine_faults_[machine].corruption.is_active = true;
       const bool detected =
           injection_choices(kind).chance(Decision::kIsCorruptionDetectable, 800'000);
       const char* const text = detected ? "detectable corruption" : "silent corruption";
       const bool injected = node.disk().inject_corruption(detected);
-      return host_->trace_fault(kind, (injected ? text : "no records to corrupt") + where, 0);
+      return host_.trace_fault(kind, (injected ? text : "no records to corrupt") + where, 0);
     }
     default:
       return;
@@ -395,7 +395,7 @@ void FaultInjector::on_crash_point(uint32_t machine, CrashPoint point) {
   ++stats_.crash_points[size_t(point)];
   if (!is_running_ || !stats_.enabled[size_t(FaultKind::kTargetedCrash)]) return;
   const ChoiceStream choices =
-      chooser_->stream(StreamKind::kCrashPoint, machine * kCrashPoints + uint32_t(point));
+      chooser_.stream(StreamKind::kCrashPoint, machine * kCrashPoints + uint32_t(point));
   // Rare crash points get a higher rate, so that they are hit about as often as common ones.
   // A forced recovery has only a few steps, and occurs about once in a run.
   const uint32_t factor = point == CrashPoint::kForceStepSent ? 1000 : is_rare(point) ? 50 : 1;
@@ -406,7 +406,7 @@ void FaultInjector::on_crash_point(uint32_t machine, CrashPoint point) {
   const bool now = choices.chance(Decision::kCrashImmediately, 500'000);
   const uint64_t delay_us =
       now ? 0 : choices.below(Decision::kTargetedCrashDelay, kMaxTargetedDelayUs);
-  host_->schedule_fault(FaultKind::kTargetedCrash, machine, delay_us, false);
+  host_.schedule_fault(FaultKind::kTargetedCrash, machine, delay_us, false);
 }
 
 }  // namespace vordb::sim

@@ -15,7 +15,6 @@
 #include "sim/checkers/call.h"
 #include "sim/machine/event_queue.h"
 #include "sim/machine/node.h"
-#include "sim/random/bound_ref.h"
 #include "sim/random/fault_kinds.h"
 #include "sim/random/fault_rate.h"
 #include "sim/world/network_fault_injector.h"
@@ -77,13 +76,6 @@ class FaultInjector {
   };
 
   FaultInjector(const FaultPlan& plan, const Limits& limits, Chooser& chooser, FaultHost& host);
-
-  // Rebinds the references after the simulation has been copied (see BoundRef).
-  void attach(Chooser& chooser, FaultHost& host) {
-    chooser_.bind(chooser);
-    host_.bind(host);
-    network_.attach(host.links(), chooser);
-  }
 
   // Schedules the first fault of each enabled kind.
   void start(uint64_t now_us);
@@ -162,10 +154,10 @@ class FaultInjector {
   // Counts an occurrence in `rates_`, and starts measuring the next wait at `rearm_us`.
   void record_and_rearm(FaultKind kind, uint64_t now_us, uint64_t rearm_us);
   ChoiceStream timing_choices(FaultKind kind) {
-    return chooser_->stream(StreamKind::kFault, uint32_t(kind));
+    return chooser_.stream(StreamKind::kFault, uint32_t(kind));
   }
   ChoiceStream injection_choices(FaultKind kind) {
-    return chooser_->stream(StreamKind::kInjection, uint32_t(kind));
+    return chooser_.stream(StreamKind::kInjection, uint32_t(kind));
   }
   SimDiskImage::CrashKind crash_kind(FaultKind kind);
   void step_clock(uint32_t machine);
@@ -179,8 +171,8 @@ class FaultInjector {
 
   const FaultPlan& plan_;
   const Limits limits_;
-  BoundRef<Chooser> chooser_;
-  BoundRef<FaultHost> host_;
+  Chooser& chooser_;
+  FaultHost& host_;
   NetworkFaultInjector network_;
   FaultStats stats_;
   FaultRateTracker rates_;

@@ -44,8 +44,8 @@ uint32_t& rate_of(FaultKind kind, LinkFaultRates& rates) {
 }  // namespace
 
 void NetworkFaultInjector::cut_both_directions(const Cut& cut, uint32_t one, uint32_t other) {
-  links_->cut(cut.cause, one, other, cut.held_until_us);
-  links_->cut(cut.cause, other, one, cut.held_until_us);
+  links_.cut(cut.cause, one, other, cut.held_until_us);
+  links_.cut(cut.cause, other, one, cut.held_until_us);
 }
 
 void NetworkFaultInjector::cut_all_but_neighbors(const Cut& cut,
@@ -67,8 +67,8 @@ void NetworkFaultInjector::cut_between_groups(const Cut& cut, const std::vector<
 
 std::vector<uint32_t> NetworkFaultInjector::isolate_site(const Cut& cut, uint32_t site) {
   std::vector<uint32_t> inside, outside;
-  for (uint32_t machine = 0; machine < links_->machine_count(); ++machine)
-    (links_->site_of(machine) == site ? inside : outside).push_back(machine);
+  for (uint32_t machine = 0; machine < links_.machine_count(); ++machine)
+    (links_.site_of(machine) == site ? inside : outside).push_back(machine);
   cut_between_groups(cut, inside, outside);
   return inside;
 }
@@ -82,10 +82,10 @@ std::string NetworkFaultInjector::degrade_links(FaultKind kind,
   const uint32_t rate = 1 + uint32_t(choices.below(Decision::kRate, highest));
   const bool everywhere = choices.chance(Decision::kAffectAllLinks, 500'000);
   const uint32_t center = machines[0];
-  for (uint32_t from = 0; from < links_->machine_count(); ++from) {
-    for (uint32_t to = 0; to < links_->machine_count(); ++to) {
+  for (uint32_t from = 0; from < links_.machine_count(); ++from) {
+    for (uint32_t to = 0; to < links_.machine_count(); ++to) {
       if (!everywhere && from != center && to != center) continue;
-      rate_of(kind, links_->fault_rates(from, to)) = rate;
+      rate_of(kind, links_.fault_rates(from, to)) = rate;
     }
   }
   return (everywhere ? std::string("all links") : "links of n" + std::to_string(center)) + ", " +
@@ -123,17 +123,17 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
       return "separates" + names(first) + " from" + names(second) + held;
     }
     case FaultKind::kIsolate: {
-      for (uint32_t other = 0; other < links_->machine_count(); ++other)
+      for (uint32_t other = 0; other < links_.machine_count(); ++other)
         cut_both_directions(cut, machines[0], other);
       return "n" + std::to_string(machines[0]) + held;
     }
     case FaultKind::kIsolateSite:
-      return "separates" + names(isolate_site(cut, links_->site_of(machines[0]))) +
+      return "separates" + names(isolate_site(cut, links_.site_of(machines[0]))) +
              " from the other sites" + held;
     case FaultKind::kOneWay: {
       const size_t receivers = draw_position(1);
       for (size_t i = 1; i <= receivers; ++i)
-        links_->cut(cut.cause, machines[0], machines[i], cut.held_until_us);
+        links_.cut(cut.cause, machines[0], machines[i], cut.held_until_us);
       return "n" + std::to_string(machines[0]) + " cannot send to" +
              names(split(1, receivers + 1).first) + held;
     }
@@ -152,10 +152,10 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
     case FaultKind::kClog: {
       const bool out = choices.chance(Decision::kClogOutbound, 700'000);
       const bool in = !out || choices.chance(Decision::kClogInbound, 500'000);
-      for (uint32_t other = 0; other < links_->machine_count(); ++other) {
+      for (uint32_t other = 0; other < links_.machine_count(); ++other) {
         if (other == machines[0]) continue;
-        if (out) links_->clog(machines[0], other, until_us);
-        if (in) links_->clog(other, machines[0], until_us);
+        if (out) links_.clog(machines[0], other, until_us);
+        if (in) links_.clog(other, machines[0], until_us);
       }
       return "n" + std::to_string(machines[0]) + (out && in ? "" : out ? " outbound" : " inbound");
     }
@@ -166,7 +166,7 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
 
 std::string NetworkFaultInjector::cut_off(FaultKind kind, const std::vector<uint32_t>& machines) {
   std::vector<uint32_t> others;
-  for (uint32_t machine = 0; machine < links_->machine_count(); ++machine) {
+  for (uint32_t machine = 0; machine < links_.machine_count(); ++machine) {
     if (std::ranges::count(machines, machine) == 0) others.push_back(machine);
   }
   cut_between_groups({cause_of(kind), 0}, machines, others);
@@ -174,11 +174,11 @@ std::string NetworkFaultInjector::cut_off(FaultKind kind, const std::vector<uint
 }
 
 void NetworkFaultInjector::end(FaultKind kind) {
-  links_->heal(cause_of(kind));
+  links_.heal(cause_of(kind));
   if (!is_link_degradation(kind)) return;
-  for (uint32_t from = 0; from < links_->machine_count(); ++from) {
-    for (uint32_t to = 0; to < links_->machine_count(); ++to) {
-      rate_of(kind, links_->fault_rates(from, to)) = 0;
+  for (uint32_t from = 0; from < links_.machine_count(); ++from) {
+    for (uint32_t to = 0; to < links_.machine_count(); ++to) {
+      rate_of(kind, links_.fault_rates(from, to)) = 0;
     }
   }
 }

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "sim/machine/link_matrix.h"
-#include "sim/random/bound_ref.h"
 #include "sim/random/fault_kinds.h"
 
 namespace vordb::sim {
@@ -16,12 +15,6 @@ namespace vordb::sim {
 class NetworkFaultInjector {
  public:
   NetworkFaultInjector(LinkMatrix& links, Chooser& chooser) : links_(links), chooser_(chooser) {}
-
-  // Rebinds the references after the simulation has been copied (see BoundRef).
-  void attach(LinkMatrix& links, Chooser& chooser) {
-    links_.bind(links);
-    chooser_.bind(chooser);
-  }
 
   // Starts a fault among `machines` that lasts until end(kind). Held messages are released at
   // `until_us`. Returns a description, or an empty string if there are too few machines.
@@ -42,12 +35,12 @@ class NetworkFaultInjector {
   // Returns the machines of the site.
   std::vector<uint32_t> isolate_site(const Cut& cut, uint32_t site);
   ChoiceStream choice_stream(FaultKind kind) {
-    return chooser_->stream(StreamKind::kInjection, uint32_t(kind));
+    return chooser_.stream(StreamKind::kInjection, uint32_t(kind));
   }
   std::string degrade_links(FaultKind kind, const std::vector<uint32_t>& machines);
 
-  BoundRef<LinkMatrix> links_;
-  BoundRef<Chooser> chooser_;
+  LinkMatrix& links_;
+  Chooser& chooser_;
 };
 
 }  // namespace vordb::sim

@@ -113,8 +113,9 @@ void OpenLoopLoad::send_next_write(FaultHost& host, const ChoiceStream& choices)
 
 void OpenLoopLoad::send(FaultHost& host, uint32_t connection, const Call& call) {
   if (!host.machine(connection % entry_nodes_)
-           .submit_request(scenario_.workload.clients + connection, kAdminUser,
-                           encode_call(keyspace_, call, last_request_)))
+           .submit_request({scenario_.workload.clients + connection, last_request_,
+                            encode_call(keyspace_, call, last_request_), kAdminUser,
+                            /*is_pipelined=*/true}))
     return;
   ++pipeline_depth_[connection];
   in_flight_[last_request_] = call.key;

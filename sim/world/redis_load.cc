@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "core/api/redis_database.h"
@@ -35,10 +34,6 @@ constexpr uint32_t kSharedAuditSteps = 4;
 constexpr const char* kLargeSetCommands[] = {"SADD & *;SMEMBERS &", "SADD & *;DEL &;SMEMBERS &",
                                              "SREM & *;SMEMBERS &", "DEL &;SADD & m1;SMEMBERS &",
                                              "SMISMEMBER & *",      "SADD & *;SINTER & &"};
-
-BroadcastOracle::Process process_of(const SimNode& node) {
-  return {node.number(), node.start_id(), node.shards()[0].node()};
-}
 
 std::vector<RedisCommand> large_set_commands(const ChoiceStream& choices, const std::string& key) {
   const char* text =
@@ -81,8 +76,12 @@ void append(std::vector<RedisCommand>& commands, const std::vector<RedisCommand>
 
 }  // namespace
 
-RedisLoad::RedisLoad(const Scenario& scenario)
+RedisLoad::RedisLoad(const Scenario& scenario, FaultHost& host, Chooser& chooser,
+                     Findings& findings)
     : scenario_(scenario),
+      host_(host),
+      chooser_(chooser),
+      findings_(findings),
       first_connection_(scenario.workload.clients + scenario.open_loop.connections),
       clients_(scenario.redis.clients),
       has_only_planned_changes_(has_only_planned_changes(scenario)),
@@ -149,6 +148,7 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, uint64_t now_us, bool is
                      Findings& findings) {
   now_us_ = now_us;
   read_clocks(host);
+  if (!is_auditing_) subscribers_.step(host, chooser, is_loading, findings);
   for (const uint32_t machine : host.machines_in_service()) {
     max_transaction_members_ =
         std::min(max_transaction_members_, host.machine(machine).knobs().max_step_entries);
@@ -161,8 +161,11 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, uint64_t now_us, bool is
     Client& client = clients_[index];
     if (client.connection) {
       const SimNode& node = host.machine(client.connection->node);
-      if (node.is_up() && node.start_id() == client.connection->start_id) continue;
-      end_connection(client, true, findings);
+      const bool has_crashed = node.start_id() != client.connection->start_id;
+      if (!has_crashed &&
+          !(client.connection->is_released && client.connection->replies_until_disconnect == 0))
+        continue;
+      end_connection(client, has_crashed || node.is_stopping(), findings);
     }
     const ChoiceStream choices = chooser.stream(StreamKind::kRedis, index);
     if (is_auditing_ && !client.audited_key && !unaudited_shared_keys_.empty()) {
@@ -174,8 +177,6 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, uint64_t now_us, bool is
           choices.chance(Decision::kSendRedisRequest, scenario_.redis.activity_per_million)))
       continue;
     begin_connection(host, choices, index, drain);
-    if (!client.connection) continue;
-    if (client.connection->requests_in_flight == 0) end_connection(client, false, findings);
     const bool is_draining = client.connection && client.connection->action == Action::kDrain;
     drain = is_draining ? &*client.connection : nullptr;
   }
@@ -387,14 +388,7 @@ std::optional<RedisModel> RedisLoad::state_of(const RedisExchange& snapshot) con
 }
 
 void RedisLoad::begin_audit(FaultHost& host, bool is_corrupt, Findings& findings) {
-  // Messages may still wait in the queue of a link.
-  if (!host.links().is_wan_congested())
-    broadcasts_.check_at_end(
-        [&](const BroadcastOracle::Process& process) {
-          const SimNode& node = host.machine(process.machine);
-          return node.is_up() && process_of(node) == process && node.shards()[0].is_ready();
-        },
-        findings);
+  subscribers_.check_at_end(host, findings);
   contended_keys_.retire_all(findings);
   is_auditing_ = true;
   is_corrupt_ = is_corrupt;
@@ -417,19 +411,21 @@ void RedisLoad::connect(SimNode& node, uint32_t client, const ChoiceStream& choi
   connection.node = node.number();
   connection.start_id = node.start_id();
   connection.time = clocks_;
-  if (connection.action == Action::kCreate || connection.action == Action::kPublish) {
+  if (connection.action == Action::kCreate) {
     ClientRequest request;
-    if (connection.action == Action::kCreate) {
-      request.operation = Operation::kCreateBucket;
-      request.config = config_of(connection.database);
-    } else {
-      request.operation = Operation::kRedisBroadcast;
-      connection.operation = broadcasts_.begin({process_of(node), client, now_us_});
-      request.value = std::to_string(connection.operation);
-    }
-    connection.requests_in_flight = 1;
-    return node.submit_redis_request(first_connection_ + client, 0, std::move(request));
+    request.operation = Operation::kCreateBucket;
+    request.config = config_of(connection.database);
+    return node.submit_direct_request(first_connection_ + client, 0, std::move(request));
   }
+  connection.socket = node.connect(first_connection_ + client, Protocol::kRedis,
+                                   observer_for(client), /*has_lane=*/false);
+  if (!connection.socket) return end_connection(clients_[client], /*has_crashed=*/true, findings_);
+  if (connection.action == Action::kPublish)
+    std::tie(connection.operation, connection.commands.emplace_back()) =
+        subscribers_.begin_publication(node, client);
+  std::vector<RedisCommand> setup = redis_login(node);
+  setup.push_back({"SELECT", std::to_string(connection.database)});
+  connection.setup_replies = setup.size();
   std::string input;
   for (const RedisCommand& command : connection.commands) input += to_resp(command);
   // The checks of the other actions need their replies.
@@ -445,44 +441,52 @@ void RedisLoad::connect(SimNode& node, uint32_t client, const ChoiceStream& choi
       bytes -= to_resp(connection.commands.back()).size();
     input.resize(received);
   }
-  connection.session.emplace(redis::database_name(int(connection.database)), std::move(input),
-                             choices.below(Decision::kElement, UINT32_MAX));
-  run_session(node, client, {});
+  for (size_t i = setup.size(); i-- > 0;) input.insert(0, to_resp(setup[i]));
+  connection.socket->send(input);
+  if (connection.replies_until_disconnect == 0) connection.socket->close();
 }
 
-void RedisLoad::run_session(SimNode& node, uint32_t client, SimRedisSession::Event event) {
-  Connection& connection = *clients_[client].connection;
-  event.configuration = node.configuration_for(first_connection_ + client);
-  event.is_disconnected = connection.replies_until_disconnect == 0;
-  const std::shared_ptr<const Configuration> configuration = event.configuration;
-  for (auto& [tag, request] : connection.session->handle(std::move(event))) {
+ClientObserver RedisLoad::observer_for(uint32_t client) {
+  const auto on_submit = [this, client](const ClientRequest& request) {
+    const auto configuration = host_.machine(clients_[client].connection->node)
+                                   .configuration_for(first_connection_ + client);
     const Bucket* bucket = configuration->bucket(request.bucket);
-    if (bucket && request.key.size() > redis::stored_key("").size()) {
-      placements_[cluster::ring_hash(bucket->id, request.key)] = {
-          bucket->config.replication_n, redis::partition_of(request.key, configuration->ring_size)};
-    }
-    ++connection.requests_in_flight;
-    node.submit_redis_request(first_connection_ + client, tag, std::move(request));
-  }
+    if (!bucket || request.key.size() <= redis::stored_key("").size()) return;
+    placements_[cluster::ring_hash(bucket->id, request.key)] = {
+        bucket->config.replication_n, redis::partition_of(request.key, configuration->ring_size)};
+  };
+  const auto on_reply = [this, client](ClientId, const ClientReply& reply) {
+    Connection& connection = *clients_[client].connection;
+    check_shard_reply(connection, reply);
+    if (connection.replies_until_disconnect > 0 && --*connection.replies_until_disconnect == 0)
+      connection.socket->close();
+  };
+  return {[this, client](std::string_view bytes) { on_data(client, bytes); },
+          [this, client](bool) { on_end(client); }, on_submit, on_reply,
+          [this, client] { clients_[client].connection->is_released = true; }};
 }
 
-void RedisLoad::record_reply(FaultHost& host, Chooser& chooser, uint32_t connection_number,
-                             uint32_t tag, const ClientReply& reply, Findings& findings) {
-  read_clocks(host);
-  const uint32_t client = connection_number - first_connection_;
-  Connection& connection = *clients_[client].connection;
+void RedisLoad::record_creation(uint32_t connection_number, const ClientReply& reply) {
+  Client& client = clients_[connection_number - first_connection_];
+  check_shard_reply(*client.connection, reply);
+  is_created_[client.connection->database] |=
+      reply.kind != ClientReply::Kind::kError || reply.error.code == ErrorCode::kBucketExists;
+  client.connection.reset();
+}
+
+void RedisLoad::check_shard_reply(Connection& connection, const ClientReply& reply) {
+  read_clocks(host_);
   const bool has_failed = reply.kind == ClientReply::Kind::kError;
   connection.has_failed_request |= has_failed;
-  --connection.requests_in_flight;
   // A flush fails the commands that overlap it, and a node that has left serves nothing.
   // Between distant nodes, the changes of users and buckets can saturate the configuration log.
-  const Shard& shard = host.machine(connection.node).shards()[0];
+  const Shard& shard = host_.machine(connection.node).shards()[0];
   const bool shares_log = connection.action == Action::kCreate &&
                           (scenario_.workload.users != 0 || !scenario_.sites.links.empty());
   if (has_only_planned_changes_ && !shares_log && connection.database < kCheckedDatabases &&
       tolerates_restart(config_of(connection.database)) &&
       shard.configuration()->is_member(shard.node())) {
-    findings.record_check(Property::kRedisNoDisruption, true);
+    findings_.record_check(Property::kRedisNoDisruption, true);
     // Requests that wait for all owners can take up the node's limit on requests in flight.
     const bool is_crowded_out =
         reply.error.message == coordinator::kOverloadedMessage &&
@@ -491,49 +495,52 @@ void RedisLoad::record_reply(FaultHost& host, Chooser& chooser, uint32_t connect
            return !tolerates_restart(bucket.config);
          }));
     if (has_failed && reply.error.code == ErrorCode::kUnavailable && !is_crowded_out) {
-      findings.record_violation(
+      findings_.record_violation(
           Property::kRedisNoDisruption,
           absl::StrCat("a request through n", connection.node, " failed: ", reply.error.message));
     }
   }
-  if (connection.replies_until_disconnect > 0) --*connection.replies_until_disconnect;
-  if (connection.action == Action::kCreate) {
-    is_created_[connection.database] |= !has_failed || reply.error.code == ErrorCode::kBucketExists;
-  } else if (connection.action == Action::kPublish) {
-    if (!has_failed) expect_publication(host, connection);
-  } else {
-    run_session(host.machine(connection.node), client, {nullptr, false, tag, reply});
+}
+
+void RedisLoad::on_data(uint32_t client, std::string_view bytes) {
+  read_clocks(host_);
+  Connection& connection = *clients_[client].connection;
+  connection.input += bytes;
+  while (std::optional<RedisValue> reply = RedisValue::take(&connection.input)) {
+    if (connection.setup_replies == 0) {
+      connection.replies.push_back(*std::move(reply));
+    } else if (--connection.setup_replies; reply->type == '-') {
+      return scenario_.connections.attack_per_million != 0 && reply->is_error("ERR max number")
+                 ? end_connection(clients_[client], /*has_crashed=*/true, findings_)
+                 : on_end(client);
+    }
   }
-  if (connection.requests_in_flight != 0) return;
+  if (connection.setup_replies != 0 || connection.replies.size() < connection.commands.size())
+    return;
+  if (connection.replies_until_disconnect) {
+    connection.replies_until_disconnect = 0;
+    return connection.socket->close();
+  }
+  if (connection.action == Action::kPublish && connection.replies[0].type == ':')
+    subscribers_.on_acknowledged(host_, connection.operation);
   const bool is_contended =
       connection.action == Action::kContended || connection.action == Action::kSnapshot;
   const ContendedKeys::KeyId key = connection.contended_key;
-  end_connection(clients_[client], false, findings);
-  if (is_contended) continue_contention(host, chooser, client, key);
+  end_connection(clients_[client], false, findings_);
+  if (is_contended) continue_contention(host_, chooser_, client, key);
 }
 
-void RedisLoad::expect_publication(FaultHost& host, const Connection& connection) {
-  const std::vector<Shard>& sender = host.machine(connection.node).shards();
-  for (const uint32_t machine : host.machines_in_service()) {
-    const SimNode& node = host.machine(machine);
-    if (machine == connection.node || !node.is_up()) continue;
-    const auto knows_receiver = [&](const Shard& shard) {
-      return shard.configuration()->cluster_id == node.shards()[0].configuration()->cluster_id &&
-             shard.configuration()->is_member(node.shards()[0].node());
-    };
-    if (std::all_of(sender.begin(), sender.end(), knows_receiver))
-      broadcasts_.expect(connection.operation, process_of(node));
+// A node that is stopping reads no further commands.
+void RedisLoad::on_end(uint32_t client) {
+  const Connection& connection = *clients_[client].connection;
+  const SimNode& node = host_.machine(connection.node);
+  if (node.start_id() == connection.start_id && !node.is_stopping()) {
+    findings_.record_violation(
+        Property::kExactlyOneResponse,
+        absl::StrCat("n", connection.node, " rejected or closed a Redis connection after ",
+                     connection.replies.size(), " of ", connection.commands.size(), " replies"));
   }
-}
-
-void RedisLoad::record_broadcast(FaultHost& host, uint32_t machine, const Broadcast& message,
-                                 uint64_t now_us, Findings& findings) {
-  const BroadcastOracle::Process receiver = process_of(host.machine(machine));
-  // The sender's clock may run fast.
-  if (message.follows_loss)
-    broadcasts_.record_loss(receiver, now_us - std::min(now_us, message.previous_age_us / 10 * 9));
-  if (!message.command.empty())
-    broadcasts_.record_delivery(std::stoull(message.command), receiver, findings);
+  end_connection(clients_[client], /*has_crashed=*/true, findings_);
 }
 
 void RedisLoad::record_fallback(FaultHost& host, uint32_t machine, uint64_t key_hash,
@@ -556,16 +563,13 @@ void RedisLoad::end_connection(Client& client, bool has_crashed, Findings& findi
   RedisExchange exchange{std::move(connection.commands), {}, false, connection.time};
   if (connection.replies_until_disconnect) {
     exchange.has_run_unobserved = !has_crashed && !connection.has_failed_request;
-  } else if (!has_crashed && connection.session) {
-    const auto& replies = connection.session->replies();
-    for (size_t i = 0; i < exchange.commands.size(); ++i) {
-      const std::string encoded = i < replies.size() ? replies[i].value_or("") : "";
-      const std::optional<RedisValue> reply = RedisValue::parse(encoded);
-      exchange.replies.push_back(reply.value_or(RedisValue{'-', "UNCERTAIN"}));
-      if (reply) continue;
-      findings.record_violation(Property::kExactlyOneResponse,
-                                absl::StrCat("the Redis command ", exchange.commands[i][0],
-                                             " got the reply \"", absl::CEscape(encoded), "\""));
+  } else if (!has_crashed) {
+    exchange.replies = std::move(connection.replies);
+    if (exchange.replies.size() != exchange.commands.size() || !connection.input.empty()) {
+      findings.record_violation(
+          Property::kExactlyOneResponse,
+          "a Redis connection received more replies than it has sent commands");
+      exchange.replies.resize(exchange.commands.size());
     }
   }
   if (scenario_.cost.script_step_us != 0) excuse_slow_scripts(exchange);

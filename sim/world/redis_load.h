@@ -1,5 +1,5 @@
 // Simulates Redis clients. An idle client connects to a random node and sends a pipeline of RESP
-// commands to the real session code. It may disconnect at any byte of its input, or at any point of
+// commands to its Redis port. It may disconnect at any byte of its input, or at any point of
 // the execution. There is one database per consistency level, with four kinds of keys:
 // - *Contended* keys, whose commands must be linearizable (contended_keys.h).
 // - *Private* and *tally* keys, whose replies are checked (sim/checkers/redis_oracle.h).
@@ -12,22 +12,22 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "sim/checkers/broadcast_oracle.h"
 #include "sim/checkers/findings.h"
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/redis_oracle.h"
-#include "sim/machine/redis_session.h"
 #include "sim/scenario/scenario.h"
 #include "sim/workload/redis_commands.h"
 #include "sim/world/contended_keys.h"
 #include "sim/world/fault_budget.h"
 #include "sim/world/fault_injector.h"
+#include "sim/world/subscribers.h"
 
 namespace vordb::sim {
 
@@ -36,20 +36,17 @@ class RedisLoad {
   // The interval between calls to step().
   static constexpr uint64_t kStepUs = 5'000;
 
-  // `scenario` must outlive the object.
-  explicit RedisLoad(const Scenario& scenario);
+  // The arguments must outlive the object.
+  RedisLoad(const Scenario& scenario, FaultHost& host, Chooser& chooser, Findings& findings);
 
   // Ends the connections whose node has crashed. If `is_loading`, idle clients may connect.
   void step(FaultHost& host, Chooser& chooser, uint64_t now_us, bool is_loading,
             Findings& findings);
-  // Passes the coordinator's reply to the session that sent the request with `tag`.
-  void record_reply(FaultHost& host, Chooser& chooser, uint32_t connection, uint32_t tag,
-                    const ClientReply& reply, Findings& findings);
+  // Takes the reply to the request that creates a database.
+  void record_creation(uint32_t connection, const ClientReply& reply);
   // Records that a node has counted a fallback. `key_hash` is 0 for a listing.
   void record_fallback(FaultHost& host, uint32_t machine, uint64_t key_hash, uint64_t now_us,
                        uint64_t last_down_us, Findings& findings);
-  void record_broadcast(FaultHost& host, uint32_t machine, const Broadcast& message,
-                        uint64_t now_us, Findings& findings);
   void record_key_loss(const StoredKey& key, KeyLoss loss, Findings& findings);
   // Ends the checks that rely on intersecting quorums.
   void excuse_order(Findings& findings);
@@ -100,10 +97,13 @@ class RedisLoad {
     uint64_t operation = 0;  // its ID in the history of `contended_key`, or the message's number
     uint32_t node = 0;
     uint32_t start_id = 0;  // identifies the node's process, to detect a restart
-    std::optional<SimRedisSession> session = {};
-    size_t requests_in_flight = 0;
-    // The client disconnects once the session has received this many more replies.
+    std::unique_ptr<ClientSocket> socket = {};
+    std::string input = {};
+    size_t setup_replies = 0;  // those to the login and to SELECT that have yet to arrive
+    std::vector<RedisValue> replies = {};
+    // The client disconnects once the node's shard has sent this many more replies to its session.
     std::optional<uint64_t> replies_until_disconnect = {};
+    bool is_released = false;  // the node has finished all that it runs of the input
     bool has_failed_request = false;
     bool may_be_lost = false;  // a write of its key was lost while it was open
     RedisTime time = {};       // bounds the clocks since it was opened
@@ -136,8 +136,10 @@ class RedisLoad {
   Connection plan_shared_audit(const ChoiceStream& choices, const Client& client) const;
   Connection plan_updates(const ChoiceStream& choices, size_t tally);
   void connect(SimNode& node, uint32_t client, const ChoiceStream& choices);
-  void expect_publication(FaultHost& host, const Connection& connection);
-  void run_session(SimNode& node, uint32_t client, SimRedisSession::Event event);
+  ClientObserver observer_for(uint32_t client);
+  void check_shard_reply(Connection& connection, const ClientReply& reply);
+  void on_data(uint32_t client, std::string_view bytes);
+  void on_end(uint32_t client);
   void end_connection(Client& client, bool has_crashed, Findings& findings);
   void end_flush(const std::optional<RedisValue>& reply);
   void end_shared_audit(Client& client, const RedisExchange& exchange, Findings& findings);
@@ -147,6 +149,9 @@ class RedisLoad {
   RedisCommandGenerator generator_for(const ChoiceStream& choices, const std::string& prefix) const;
 
   const Scenario& scenario_;
+  FaultHost& host_;
+  Chooser& chooser_;
+  Findings& findings_;
   uint32_t first_connection_;  // Redis clients are numbered after all other clients
   std::vector<Client> clients_;
   std::array<bool, kCheckedDatabases> is_created_{};  // by database
@@ -165,7 +170,8 @@ class RedisLoad {
   bool is_corrupt_ = false;  // see begin_audit()
   std::vector<std::string> command_names_;
   ContendedKeys contended_keys_;
-  BroadcastOracle broadcasts_;
+  Subscribers subscribers_{first_connection_ + scenario_.redis.clients,
+                           !has_only_planned_changes(scenario_)};
   uint64_t now_us_ = 0;  // at the last step()
   std::vector<Tally> tallies_;
   // The tally that currently receives updates, by database and kind.

@@ -161,9 +161,11 @@ void ScriptedStepRunner::inject_fault(ScriptedStepHost& host, uint32_t index) {
 
 void ScriptedStepRunner::send_request(ScriptedStepHost& host, uint32_t index) {
   const ScriptedStep& step = scenario_.timeline[index];
+  if (!host.machine(node_of(step.node))
+           .submit_request(
+               {scenario_.workload.clients + index, index + 1, encode_step(step, index + 1)}))
+    return postpone(host, index, step.node + " is stopping");
   pending_requests_[index] = host.now_us();
-  host.machine(node_of(step.node))
-      .submit_request(scenario_.workload.clients + index, kAdminUser, encode_step(step, index + 1));
 }
 
 void ScriptedStepRunner::record_response(ScriptedStepHost& host, uint32_t client,

@@ -128,7 +128,7 @@ std::vector<uint32_t> SimOperator::members() const {
 bool SimOperator::can_lose(const std::vector<uint32_t>& machines) const {
   return std::ranges::any_of(members(), [&](uint32_t other) {
     return role(other) == MachineRole::kServing && !has_machine(machines, other) &&
-           !has_doomed_disk(other) && !host_->machine(other).disk().is_tampered() &&
+           !has_doomed_disk(other) && !host_.machine(other).disk().is_tampered() &&
            configuration_of(other)->member(machines_[other].number)->status == MemberStatus::kUp;
   });
 }
@@ -136,7 +136,7 @@ bool SimOperator::can_lose(const std::vector<uint32_t>& machines) const {
 std::vector<std::string> SimOperator::addresses_except(uint32_t machine) const {
   std::vector<std::string> addresses;
   for (const uint32_t one : members()) {
-    if (one != machine) addresses.push_back(host_->machine(one).options().address);
+    if (one != machine) addresses.push_back(host_.machine(one).options().address);
   }
   return addresses;
 }
@@ -191,8 +191,8 @@ std::vector<uint32_t> SimOperator::pick_victims(FaultKind kind, const std::vecto
 }
 
 void SimOperator::start_with_seeds(uint32_t machine, uint64_t delay_us) {
-  host_->machine(machine).set_seeds(addresses_except(machine));
-  host_->schedule_boot(machine, delay_us);
+  host_.machine(machine).set_seeds(addresses_except(machine));
+  host_.schedule_boot(machine, delay_us);
   machines_[machine].role = MachineRole::kServing;
 }
 
@@ -200,7 +200,7 @@ void SimOperator::add_job(FaultKind kind, uint32_t machine) {
   jobs_.push_back({kind, machine});
   jobs_.back().target_number = machines_[machine].number;
   jobs_.back().not_before_us =
-      host_->now_us() + choice_stream(kind).below(Decision::kAdminReactionTime, 1'000'000);
+      host_.now_us() + choice_stream(kind).below(Decision::kAdminReactionTime, 1'000'000);
 }
 
 void SimOperator::cancel_jobs(uint32_t machine) {
@@ -212,34 +212,34 @@ void SimOperator::cancel_jobs(uint32_t machine) {
 }
 
 void SimOperator::erase_disk(uint32_t machine) {
-  host_->change_disk(machine, nullptr);
+  host_.change_disk(machine, nullptr);
   machines_[machine] = {.role = role(machine)};
 }
 
 void SimOperator::destroy(const std::vector<uint32_t>& machines, const char* reason) {
   for (const uint32_t machine : machines)
-    host_->crash(machine, SimDiskImage::CrashKind::kKill, reason);
+    host_.crash(machine, SimDiskImage::CrashKind::kKill, reason);
   has_lost_disk_ = true;
-  host_->record_disk_loss(machines);
+  host_.record_disk_loss(machines);
   for (const uint32_t machine : machines) erase_disk(machine);
   // The lost machine may have been the only seed of members whose addresses have changed.
   const std::vector<uint32_t> survivors = members();
   for (const uint32_t machine : survivors) {
     if (std::ranges::all_of(survivors, [&](uint32_t other) {
           const Member* known = configuration_of(machine)->member(machines_[other].number);
-          return !known || known->address == host_->machine(other).options().address;
+          return !known || known->address == host_.machine(other).options().address;
         }))
       continue;
-    host_->crash(machine, SimDiskImage::CrashKind::kKill, "restart with new seeds");
-    host_->machine(machine).set_seeds(addresses_except(machine));
+    host_.crash(machine, SimDiskImage::CrashKind::kKill, "restart with new seeds");
+    host_.machine(machine).set_seeds(addresses_except(machine));
   }
 }
 
 void SimOperator::wipe(const std::vector<uint32_t>& machines) {
   destroy(machines, "disk replacement");
   for (const uint32_t machine : machines) {
-    host_->trace_operator(machine_name(machine) + " restarts with an empty disk");
-    host_->machine(machine).set_seeds(addresses_except(machine));
+    host_.trace_operator(machine_name(machine) + " restarts with an empty disk");
+    host_.machine(machine).set_seeds(addresses_except(machine));
   }
 }
 
@@ -251,7 +251,7 @@ bool SimOperator::begin_join() {
     if (!in_site(machine, MachineRole::kDead).empty() ||
         !in_site(machine, MachineRole::kLeaving).empty())
       return false;
-    host_->trace_operator("site " + host_->machine(machine).options().site + " is added");
+    host_.trace_operator("site " + host_.machine(machine).options().site + " is added");
     for (const uint32_t one : in_site(machine, MachineRole::kSpare))
       start_with_seeds(
           one,
@@ -259,13 +259,13 @@ bool SimOperator::begin_join() {
     return true;
   }
   const bool by_seeds = choice_stream(FaultKind::kJoin).chance(Decision::kJoinViaSeeds, 500'000);
-  host_->machine(machine).set_seeds(by_seeds ? addresses_except(machine)
-                                             : std::vector<std::string>{});
-  host_->schedule_boot(
+  host_.machine(machine).set_seeds(by_seeds ? addresses_except(machine)
+                                            : std::vector<std::string>{});
+  host_.schedule_boot(
       machine, 1 + choice_stream(FaultKind::kJoin).below(Decision::kNewMachineBootDelay, 50'000));
   machines_[machine].role = MachineRole::kServing;
-  host_->trace_operator(machine_name(machine) + (by_seeds ? " joins through its seed nodes"
-                                                          : " is added with a join command"));
+  host_.trace_operator(machine_name(machine) + (by_seeds ? " joins through its seed nodes"
+                                                         : " is added with a join command"));
   if (!by_seeds) jobs_.push_back({FaultKind::kJoin, machine});
   return true;
 }
@@ -274,9 +274,9 @@ bool SimOperator::begin_leave() {
   const std::vector<uint32_t> candidates = dispensable_machines(false);
   if (candidates.empty()) return false;
   const uint32_t machine = pick(FaultKind::kLeave, candidates);
-  if (!host_->machine(machine).is_up() || !can_lose({machine})) return false;
+  if (!host_.machine(machine).is_up() || !can_lose({machine})) return false;
   machines_[machine].role = MachineRole::kLeaving;
-  host_->trace_operator(machine_name(machine) + " is given a leave command");
+  host_.trace_operator(machine_name(machine) + " is given a leave command");
   jobs_.push_back({FaultKind::kLeave, machine});
   return true;
 }
@@ -288,14 +288,14 @@ bool SimOperator::begin_removal(FaultKind kind) {
   const uint32_t machine = pick(kind, candidates);
   if (!can_lose({machine})) return false;
   machines_[machine].role = MachineRole::kDead;
-  host_->trace_operator(machine_name(machine) + " fails permanently");
+  host_.trace_operator(machine_name(machine) + " fails permanently");
   destroy({machine}, "permanent failure");
   cancel_jobs(machine);
   add_job(kind, machine);
   if (!replaced) return true;
   const uint32_t spare = pick(kind, in_site(machine, MachineRole::kSpare));
   start_with_seeds(spare, 1 + choice_stream(kind).below(Decision::kNewMachineBootDelay, 500'000));
-  host_->trace_operator(machine_name(spare) + " replaces " + machine_name(machine));
+  host_.trace_operator(machine_name(spare) + " replaces " + machine_name(machine));
   return true;
 }
 
@@ -311,8 +311,8 @@ bool SimOperator::begin_site_removal(FaultKind kind) {
   const uint32_t target = pick(kind, candidates);
   std::erase_if(victims, [&](uint32_t machine) { return machine % sites != target % sites; });
   if (!can_lose(victims)) return false;
-  host_->trace_operator("site " + host_->machine(target).options().site +
-                        (is_lost ? " is destroyed" : " is given a leave command"));
+  host_.trace_operator("site " + host_.machine(target).options().site +
+                       (is_lost ? " is destroyed" : " is given a leave command"));
   for (const uint32_t machine : victims)
     machines_[machine].role = is_lost ? MachineRole::kDead : MachineRole::kLeaving;
   if (is_lost) {
@@ -341,26 +341,26 @@ bool SimOperator::begin_restore() {
     const std::optional<Backup>& backup = machines_[machine].backup;
     if (backup) return role(machine) != MachineRole::kServing || backup->witnesses.empty();
     if (has_doomed_disk(machine)) return true;
-    machines_[machine].backup = {host_->machine(machine).disk().copy(),
+    machines_[machine].backup = {host_.machine(machine).disk().copy(),
                                  machines_[machine].configuration};
-    host_->trace_operator("the disk of " + machine_name(machine) + " is backed up");
+    host_.trace_operator("the disk of " + machine_name(machine) + " is backed up");
     return true;
   });
   if (candidates.empty()) return false;
   const std::vector<uint32_t> victims = pick_victims(kind, candidates);
   if (!can_lose(victims)) return false;
   for (const uint32_t machine : victims)
-    host_->crash(machine, SimDiskImage::CrashKind::kKill, "disk replacement");
+    host_.crash(machine, SimDiskImage::CrashKind::kKill, "disk replacement");
   has_lost_disk_ = true;
-  host_->record_disk_loss(victims);
+  host_.record_disk_loss(victims);
   for (const uint32_t machine : victims) {
-    host_->trace_operator(machine_name(machine) + " restarts from an older backup");
+    host_.trace_operator(machine_name(machine) + " restarts from an older backup");
     Machine& restored = machines_[machine];
-    host_->change_disk(machine, &restored.backup->records);
+    host_.change_disk(machine, &restored.backup->records);
     restored.configuration = restored.backup->configuration;
     restored.is_restored = true;
   }
-  if (choices.chance(Decision::kCutOffVictims, 500'000)) host_->cut_off(kind, victims);
+  if (choices.chance(Decision::kCutOffVictims, 500'000)) host_.cut_off(kind, victims);
   return true;
 }
 
@@ -373,17 +373,17 @@ bool SimOperator::begin_corruption() {
   const uint32_t machine = pick(kind, candidates);
   if (has_doomed_disk(machine) || !can_lose({machine})) return false;
   const bool detected = choice_stream(kind).chance(Decision::kIsCorruptionDetectable, 800'000);
-  if (!host_->machine(machine).disk().inject_corruption(detected, kMetaFamily + 1)) return false;
-  host_->trace_operator("data of " + machine_name(machine) + " is corrupted" +
-                        (detected ? "" : " silently"));
+  if (!host_.machine(machine).disk().inject_corruption(detected, kMetaFamily + 1)) return false;
+  host_.trace_operator("data of " + machine_name(machine) + " is corrupted" +
+                       (detected ? "" : " silently"));
   await_rebuild(machine);
   return true;
 }
 
 void SimOperator::await_rebuild(uint32_t machine) {
   has_lost_disk_ = true;
-  host_->set_disk_corrupt(machine, true);
-  host_->record_disk_loss({machine});
+  host_.set_disk_corrupt(machine, true);
+  host_.record_disk_loss({machine});
   add_job(FaultKind::kBitRot, machine);
 }
 
@@ -394,7 +394,7 @@ bool SimOperator::begin_address_change(FaultKind kind) {
   std::vector<uint32_t> moving = with_role(MachineRole::kServing);
   std::erase_if(moving, [&](uint32_t machine) { return !accepts_clients(machine); });
   if (moving.size() < 2) return false;
-  const bool is_settled = host_->is_settled();
+  const bool is_settled = host_.is_settled();
   const ChoiceStream choices = choice_stream(kind);
   if (kind == FaultKind::kAddressChange) {
     const size_t most =
@@ -406,34 +406,34 @@ bool SimOperator::begin_address_change(FaultKind kind) {
   for (uint32_t index = 0; index < 2 * machines_.size(); ++index) free.insert(address_of(index));
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
     if (std::find(moving.begin(), moving.end(), machine) == moving.end())
-      free.erase(host_->machine(machine).options().address);
+      free.erase(host_.machine(machine).options().address);
   }
   const auto draw = [&] {
     return *std::next(free.begin(), ptrdiff_t(choices.below(Decision::kAddress, free.size())));
   };
   std::string all;
   for (const uint32_t machine : moving) {
-    host_->crash(machine, SimDiskImage::CrashKind::kKill, "address change");
+    host_.crash(machine, SimDiskImage::CrashKind::kKill, "address change");
     const std::string address = draw();
     free.erase(address);
-    host_->machine(machine).set_address(address);
+    host_.machine(machine).set_address(address);
     all += " " + machine_name(machine) + " to " + address;
   }
-  host_->trace_operator("address changes:" + all);
+  host_.trace_operator("address changes:" + all);
   if (!is_settled) {
     for (const uint32_t machine : moving)
-      host_->machine(machine).set_seeds(addresses_except(machine));
+      host_.machine(machine).set_seeds(addresses_except(machine));
   }
   if (kind == FaultKind::kAddressChange || !is_settled) return true;
-  const std::string known = host_->machine(pick(kind, moving)).options().address;
-  for (const uint32_t machine : moving) host_->machine(machine).set_seeds({draw(), known});
+  const std::string known = host_.machine(pick(kind, moving)).options().address;
+  for (const uint32_t machine : moving) host_.machine(machine).set_seeds({draw(), known});
   return true;
 }
 
 // ---- Recovery from losses
 
 void SimOperator::observe(uint32_t machine) {
-  const SimNode& node = host_->machine(machine);
+  const SimNode& node = host_.machine(machine);
   if (!node.is_up() || !accepts_clients(machine) || role(machine) == MachineRole::kClone ||
       role(machine) == MachineRole::kSpare)
     return;
@@ -444,14 +444,14 @@ void SimOperator::observe(uint32_t machine) {
     known = {.role = known.role, .excluded_us = known.excluded_us};
     if (shard.configuration()->epoch == 0) return;
     known.is_restored =
-        host_->fault_history().has_stale_member &&
+        host_.fault_history().has_stale_member &&
         std::ranges::any_of(machines_, [](const Machine& other) { return other.is_restored; });
   }
   known.configuration = shard.configuration();
   known.number = shard.node();
   if (shard.service() == ServiceLevel::kClone && !known.is_restored)
-    findings_->record_violation(Property::kCloneRejected,
-                                machine_name(machine) + " wrongly detected its disk as a clone");
+    findings_.record_violation(Property::kCloneRejected,
+                               machine_name(machine) + " wrongly detected its disk as a clone");
 }
 
 // Members store a peer's progress only approximately, so only a process that has seen it is certain
@@ -461,11 +461,11 @@ void SimOperator::observe_backups(uint64_t quiet_us) {
     std::optional<Backup>& backup = machines_[machine].backup;
     if (!backup) continue;
     std::erase_if(backup->witnesses, [&](const auto& witness) {
-      return host_->machine(witness.first).start_id() != witness.second ||
+      return host_.machine(witness.first).start_id() != witness.second ||
              !has_machine(members(), witness.first);
     });
     if (machines_[machine].is_restored) continue;
-    const SimNode& node = host_->machine(machine);
+    const SimNode& node = host_.machine(machine);
     const bool is_seen = quiet_us != 0 && node.shards()[0].is_ready() &&
                          node.disk().synced_groups() > backup->records.group_count();
     backup->superseded_us = is_seen ? backup->superseded_us + quiet_us : 0;
@@ -474,7 +474,7 @@ void SimOperator::observe_backups(uint64_t quiet_us) {
       continue;
     for (const uint32_t other : members()) {
       if (other != machine && backup->configuration->is_member(machines_[other].number))
-        backup->witnesses[other] = host_->machine(other).start_id();
+        backup->witnesses[other] = host_.machine(other).start_id();
     }
   }
 }
@@ -486,24 +486,24 @@ void SimOperator::recover_excluded_machines(uint64_t quiet_us) {
   const std::vector<uint32_t> included = members();
   for (const uint32_t machine : machines_in_service()) {
     Machine& known = machines_[machine];
-    SimNode& node = host_->machine(machine);
+    SimNode& node = host_.machine(machine);
     const bool is_excluded = !has_machine(included, machine) && accepts_clients(machine);
     known.excluded_us = is_excluded && quiet_us != 0 ? known.excluded_us + quiet_us : 0;
     if (known.excluded_us < patience_us) continue;
     known.excluded_us = 0;
     const bool has_witness = known.is_restored && known.backup && !known.backup->witnesses.empty();
-    findings_->record_check(Property::kCloneRejected, has_witness);
+    findings_.record_check(Property::kCloneRejected, has_witness);
     if (has_witness && node.shards()[0].is_ready()) {
-      findings_->record_violation(
+      findings_.record_violation(
           Property::kCloneRejected,
           machine_name(machine) + " keeps serving from a backup, although it reaches a witness");
-    } else if (known.is_restored || host_->fault_history().has_forced_recovery ||
-               host_->fault_history().has_stale_member) {
+    } else if (known.is_restored || host_.fault_history().has_forced_recovery ||
+               host_.fault_history().has_stale_member) {
       wipe({machine});
     } else if (const bool upgrades = scenario_.faults.every_ms[size_t(FaultKind::kUpgrade)] != 0 &&
                                      !node.is_upgraded();
                upgrades || node.options().seed_nodes != addresses_except(machine)) {
-      host_->crash(machine, SimDiskImage::CrashKind::kKill, "restart with new seeds");
+      host_.crash(machine, SimDiskImage::CrashKind::kKill, "restart with new seeds");
       if (upgrades) node.upgrade();
       node.set_seeds(addresses_except(machine));
     }
@@ -531,7 +531,7 @@ bool SimOperator::needs_forced_recovery() const {
     running.push_back(machines_[machine].number);
   }
   for (const uint32_t machine : machines_in_service()) {
-    const SimNode& node = host_->machine(machine);
+    const SimNode& node = host_.machine(machine);
     if (machines_[machine].is_restored &&
         !(node.is_up() && node.shards()[0].service() == ServiceLevel::kClone))
       running.push_back(machines_[machine].number);
@@ -545,7 +545,7 @@ void SimOperator::force_recovery() {
   if (survivors.empty()) return;
   ClusterChange change{.kind = ClusterChange::Kind::kForce, .accept_loss = true};
   for (const uint32_t machine : survivors) change.survivors.push_back(machine_name(machine));
-  host_->fault_history().has_forced_recovery = true;
+  host_.fault_history().has_forced_recovery = true;
   force_.contact_machine = pick(force_.kind, survivors);
   send(force_, std::move(change));
 }
@@ -554,7 +554,7 @@ void SimOperator::force_recovery() {
 
 // Evaluated from the state that the nodes themselves report.
 bool SimOperator::is_done(const Job& job) const {
-  const SimNode& subject = host_->machine(job.target_machine);
+  const SimNode& subject = host_.machine(job.target_machine);
   if (job.kind == FaultKind::kBitRot) return is_healthy(subject);
   if (job.kind == FaultKind::kJoin)
     return subject.is_up() && subject.shards()[0].configuration()->members.size() > 1;
@@ -612,8 +612,8 @@ bool SimOperator::lacks_handoff_quorum(uint32_t machine) const {
 // the operator's decision. A full comparison detects all corruption that clients could observe. If
 // it detects none, the disk is replaced.
 void SimOperator::poll_corruption(Job& job) {
-  job.not_before_us = host_->now_us() + kOperatorRetryUs;
-  SimNode& node = host_->machine(job.target_machine);
+  job.not_before_us = host_.now_us() + kOperatorRetryUs;
+  SimNode& node = host_.machine(job.target_machine);
   if (!node.is_up()) return;
   if (job.step % kPollsPerFullSync == 0) node.start_scrub();
   if (++job.step < kMaxCorruptionPolls || !can_lose({job.target_machine})) return;
@@ -627,17 +627,17 @@ void SimOperator::poll_corruption(Job& job) {
 
 void SimOperator::send_request(Job& job) {
   if (job.kind == FaultKind::kBitRot) return poll_corruption(job);
-  const NodeOptions& target = host_->machine(job.target_machine).options();
+  const NodeOptions& target = host_.machine(job.target_machine).options();
   ClusterChange change{.node = target.node_id, .accept_loss = job.rejections > 0};
   std::vector<uint32_t> contacts = members();
   std::erase_if(contacts, [&](uint32_t machine) {
-    return removes_site(job.kind) ? host_->machine(machine).options().site == target.site
+    return removes_site(job.kind) ? host_.machine(machine).options().site == target.site
                                   : machine == job.target_machine;
   });
   if (contacts.empty()) return;
   job.contact_machine = pick(job.kind, contacts);
   if (job.kind == FaultKind::kJoin) {
-    change.node = host_->machine(job.contact_machine).options().address;
+    change.node = host_.machine(job.contact_machine).options().address;
     job.contact_machine = job.target_machine;
   } else if (job.kind == FaultKind::kLeave) {
     if (machines_[job.target_machine].is_restored) return;
@@ -659,18 +659,18 @@ void SimOperator::send_request(Job& job) {
 }
 
 void SimOperator::send(Job& job, ClusterChange change) {
-  job.not_before_us = host_->now_us() + kOperatorRetryUs;
-  const SimNode& contact = host_->machine(job.contact_machine);
-  if (!contact.is_up() || contact.paused_until_us() > host_->now_us()) return;
+  job.not_before_us = host_.now_us() + kOperatorRetryUs;
+  const SimNode& contact = host_.machine(job.contact_machine);
+  if (!contact.is_up() || contact.paused_until_us() > host_.now_us()) return;
   job.request_id = change.request = ++last_request_;
-  host_->machine(job.contact_machine).change_cluster(change);
+  host_.machine(job.contact_machine).change_cluster(change);
   ++stats_.requests;
 }
 
 void SimOperator::poll() {
   // A lost or reverted record may contradict an index, which the node treats as bit rot.
   for (const uint32_t machine : members()) {
-    const SimNode& node = host_->machine(machine);
+    const SimNode& node = host_.machine(machine);
     if (node.disk().is_tampered() && node.is_up() && !has_doomed_disk(machine) &&
         members().size() > 1 && has_detected_corruption(node))
       await_rebuild(machine);
@@ -678,15 +678,15 @@ void SimOperator::poll() {
   const std::vector<uint32_t> serving = machines_in_service();
   for (const uint32_t machine : serving) observe(machine);
   const bool is_quiet =
-      !host_->has_active_fault() &&
-      std::ranges::all_of(serving, [&](uint32_t one) { return host_->machine(one).is_up(); });
-  const uint64_t elapsed_us = host_->now_us() - std::exchange(last_poll_us_, host_->now_us());
+      !host_.has_active_fault() &&
+      std::ranges::all_of(serving, [&](uint32_t one) { return host_.machine(one).is_up(); });
+  const uint64_t elapsed_us = host_.now_us() - std::exchange(last_poll_us_, host_.now_us());
   check_clones(is_quiet);
   observe_backups(is_quiet ? elapsed_us : 0);
   recover_excluded_machines(is_quiet ? elapsed_us : 0);
   remove_absent_members();
   const auto is_due = [&](const Job& job) {
-    return job.request_id == 0 && job.not_before_us <= host_->now_us();
+    return job.request_id == 0 && job.not_before_us <= host_.now_us();
   };
   // A node that has been admitted is one of the survivors, even if its join has not returned.
   const auto joined = std::ranges::find_if(jobs_, [&](const Job& job) {
@@ -704,12 +704,12 @@ void SimOperator::poll() {
 
 void SimOperator::finish(const Job& job) {
   ++stats_.completed;
-  host_->trace_operator(std::string(to_string(job.kind)) + " of " +
-                        machine_name(job.target_machine) + " is done");
+  host_.trace_operator(std::string(to_string(job.kind)) + " of " +
+                       machine_name(job.target_machine) + " is done");
   std::erase_if(jobs_, [&](const Job& other) {
     return other.kind == job.kind && other.target_machine == job.target_machine;
   });
-  if (job.kind == FaultKind::kBitRot) return host_->set_disk_corrupt(job.target_machine, false);
+  if (job.kind == FaultKind::kBitRot) return host_.set_disk_corrupt(job.target_machine, false);
   if (job.kind == FaultKind::kJoin) return;
   // A machine that left or was removed is shut down immediately and gets an empty disk.
   const std::vector<uint32_t> removed = removes_site(job.kind)
@@ -718,18 +718,18 @@ void SimOperator::finish(const Job& job) {
   for (const uint32_t machine : removed) {
     const Configuration* own = configuration_of(machine);
     const bool is_forced_out = own && own->cluster_id != latest_configuration()->cluster_id;
-    if (is_forced_out) host_->record_disk_loss({machine});
+    if (is_forced_out) host_.record_disk_loss({machine});
     machines_[machine].role = MachineRole::kSpare;
-    host_->crash(machine, SimDiskImage::CrashKind::kKill, "shutdown");
+    host_.crash(machine, SimDiskImage::CrashKind::kKill, "shutdown");
     cancel_jobs(machine);
     erase_disk(machine);
   }
 }
 
 void SimOperator::on_response(uint32_t machine, const ClusterChangeReply& reply) {
-  findings_->record_check(Property::kAdminResponseValid, true);
+  findings_.record_check(Property::kAdminResponseValid, true);
   const auto report = [&](const std::string& text) {
-    findings_->record_violation(Property::kAdminResponseValid, text);
+    findings_.record_violation(Property::kAdminResponseValid, text);
   };
   const auto cancelled = cancelled_jobs_.extract(reply.request);
   if (cancelled) {
@@ -738,7 +738,7 @@ void SimOperator::on_response(uint32_t machine, const ClusterChangeReply& reply)
       return member.is_lost && member.node == job.target_number;
     };
     if (job.kind == FaultKind::kLeaveSite && !reply.error &&
-        std::ranges::any_of(host_->machine(machine).shards()[0].configuration()->members,
+        std::ranges::any_of(host_.machine(machine).shards()[0].configuration()->members,
                             is_lost_leaver))
       report("the leave of a site returned ok, but the site was lost before its handoff");
     return;
@@ -757,14 +757,14 @@ void SimOperator::on_response(uint32_t machine, const ClusterChangeReply& reply)
     job.rejections += job.step == 1 || job.kind == FaultKind::kLeave || removes_site(job.kind);
     // A member that is joining or leaving cannot be marked as down.
     if (job.kind == FaultKind::kRemove || job.kind == FaultKind::kReplace) job.step = 1;
-    return host_->trace_operator(description + " was rejected: " + reply.error->message);
+    return host_.trace_operator(description + " was rejected: " + reply.error->message);
   }
-  host_->trace_operator(description + ", step " + std::to_string(job.step) + ": ok");
+  host_.trace_operator(description + ", step " + std::to_string(job.step) + ": ok");
   if (removes_site(job.kind)) return;  // a machine of the site may have joined meanwhile
   const bool two_steps = job.kind == FaultKind::kRemove || job.kind == FaultKind::kReplace;
   if (two_steps && job.step == 0) {
     job.step = 1;
-    job.not_before_us = host_->now_us();
+    job.not_before_us = host_.now_us();
     return;
   }
   observe(machine);
@@ -795,8 +795,7 @@ constexpr uint64_t kMaxCloneUs = 4'000'000;
 
 uint64_t SimOperator::total_member_boot_count() const {
   uint64_t boots = 0;
-  for (const uint32_t machine : machines_in_service())
-    boots += host_->machine(machine).boot_count();
+  for (const uint32_t machine : machines_in_service()) boots += host_.machine(machine).boot_count();
   return boots;
 }
 
@@ -805,41 +804,41 @@ bool SimOperator::begin_clone() {
   const std::vector<uint32_t> serving = with_role(MachineRole::kServing);
   const std::vector<uint32_t> candidates = dispensable_machines(true);
   if (serving.size() < 2 || candidates.empty() || !describe_pending_changes().empty() ||
-      !host_->is_settled() || host_->has_active_fault())
+      !host_.is_settled() || host_.has_active_fault())
     return false;
   const uint32_t machine = pick(kind, candidates);
   const uint32_t spare = pick(kind, in_site(machine, MachineRole::kSpare));
   const std::optional<Backup>& backup = machines_[machine].backup;
   const bool is_old = backup && choice_stream(kind).chance(Decision::kCloneFromBackup, 500'000);
-  const SimRecordStore copy = is_old ? backup->records : host_->machine(machine).disk().copy();
-  host_->trace_operator((is_old ? "an older clone of the disk of " : "a clone of the disk of ") +
-                        machine_name(machine) + " is started on " + machine_name(spare));
-  host_->change_disk(spare, &copy);
-  host_->machine(spare).set_node_id(machine_name(machine));
-  host_->machine(spare).set_seeds(addresses_except(spare));
-  host_->schedule_boot(spare, 1);
+  const SimRecordStore copy = is_old ? backup->records : host_.machine(machine).disk().copy();
+  host_.trace_operator((is_old ? "an older clone of the disk of " : "a clone of the disk of ") +
+                       machine_name(machine) + " is started on " + machine_name(spare));
+  host_.change_disk(spare, &copy);
+  host_.machine(spare).set_node_id(machine_name(machine));
+  host_.machine(spare).set_seeds(addresses_except(spare));
+  host_.schedule_boot(spare, 1);
   machines_[spare].role = MachineRole::kClone;
   machines_[spare].clone_until_us =
-      host_->now_us() + choice_stream(kind).below(Decision::kDuration, kMaxCloneUs);
+      host_.now_us() + choice_stream(kind).below(Decision::kDuration, kMaxCloneUs);
   machines_[spare].boot_count_at_clone = total_member_boot_count();
   return true;
 }
 
 void SimOperator::check_clones(bool is_quiet) {
   for (const uint32_t clone : with_role(MachineRole::kClone)) {
-    const SimNode& node = host_->machine(clone);
-    findings_->record_check(Property::kCloneRejected, node.is_up());
+    const SimNode& node = host_.machine(clone);
+    findings_.record_check(Property::kCloneRejected, node.is_up());
     if (node.is_up() && node.shards()[0].service() == ServiceLevel::kNormal)
-      findings_->record_violation(Property::kCloneRejected,
-                                  machine_name(clone) + " is serving from a clone of the disk of " +
-                                      node.options().node_id);
+      findings_.record_violation(Property::kCloneRejected,
+                                 machine_name(clone) + " is serving from a clone of the disk of " +
+                                     node.options().node_id);
     const bool stable =
         is_quiet && machines_[clone].boot_count_at_clone == total_member_boot_count();
-    if (stable && host_->now_us() < machines_[clone].clone_until_us) continue;
+    if (stable && host_.now_us() < machines_[clone].clone_until_us) continue;
     machines_[clone].role = MachineRole::kSpare;
-    host_->crash(clone, SimDiskImage::CrashKind::kKill, "shutdown of the clone");
+    host_.crash(clone, SimDiskImage::CrashKind::kKill, "shutdown of the clone");
     erase_disk(clone);
-    host_->machine(clone).set_node_id(machine_name(clone));
+    host_.machine(clone).set_node_id(machine_name(clone));
   }
 }
 

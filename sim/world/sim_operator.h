@@ -16,7 +16,6 @@
 
 #include "sim/checkers/findings.h"
 #include "sim/machine/node.h"
-#include "sim/random/bound_ref.h"
 #include "sim/random/chooser.h"
 #include "sim/random/fault_kinds.h"
 #include "sim/scenario/scenario.h"
@@ -74,13 +73,6 @@ class SimOperator {
  public:
   SimOperator(const Scenario& scenario, Chooser& chooser, Findings& findings, OperatorHost& host);
 
-  // Rebinds the references after the simulation has been copied (see BoundRef).
-  void attach(Chooser& chooser, Findings& findings, OperatorHost& host) {
-    chooser_.bind(chooser);
-    findings_.bind(findings);
-    host_.bind(host);
-  }
-
   // Starts a change. Returns false if no machine is available for it.
   bool begin(FaultKind kind);
   // Advances the changes in progress. Called several times per second.
@@ -106,6 +98,7 @@ class SimOperator {
   bool is_restored(uint32_t machine) const { return machines_[machine].is_restored; }
   // Whether the disk is restored or corrupt, so that the machine will discard its contents.
   bool has_doomed_disk(uint32_t machine) const;
+  bool has_jobs() const { return !jobs_.empty(); }
   bool has_clone() const { return !with_role(MachineRole::kClone).empty(); }
   // Describes the changes in progress; empty if there are none.
   std::string describe_pending_changes() const;
@@ -177,7 +170,7 @@ class SimOperator {
   void finish(const Job& job);
 
   ChoiceStream choice_stream(FaultKind kind) {
-    return chooser_->stream(StreamKind::kOperator, uint32_t(kind));
+    return chooser_.stream(StreamKind::kOperator, uint32_t(kind));
   }
   uint32_t pick(FaultKind kind, const std::vector<uint32_t>& from) {
     return from[size_t(choice_stream(kind).below(Decision::kMachine, from.size()))];
@@ -192,9 +185,9 @@ class SimOperator {
   std::vector<std::string> addresses_except(uint32_t machine) const;
 
   const Scenario& scenario_;
-  BoundRef<Chooser> chooser_;
-  BoundRef<Findings> findings_;
-  BoundRef<OperatorHost> host_;
+  Chooser& chooser_;
+  Findings& findings_;
+  OperatorHost& host_;
   std::vector<Machine> machines_;
   std::vector<Job> jobs_;
   Job force_{FaultKind::kLoseSite, 0};

@@ -36,12 +36,11 @@ void SiteMonitor::record_response(uint32_t machine, uint32_t bucket, bool is_wri
   (is_write ? latency.writes : latency.reads).add(latency_us);
 }
 
-void SiteMonitor::record_message(uint32_t from, uint32_t to, const PeerBytes& message,
-                                 uint64_t delay_us) {
+void SiteMonitor::record_segment(uint32_t from, uint32_t to, uint64_t bytes, uint64_t delay_us) {
   if (site_of(from) == site_of(to)) return;
   SiteStats::Link& link = stats_.links[{site_of(from), site_of(to)}];
-  link.bytes += message.bytes.size();
-  if (message.traffic != TrafficClass::kMembership) link.delay.add(delay_us);
+  link.bytes += bytes;
+  link.delay.add(delay_us);
 }
 
 void SiteMonitor::record_lag(uint32_t machine, const Shard& shard, const ShardStats& stats) {

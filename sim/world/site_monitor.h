@@ -48,7 +48,7 @@ class SiteMonitor {
   explicit SiteMonitor(const Scenario& scenario);
 
   void record_response(uint32_t machine, uint32_t bucket, bool is_write, uint64_t latency_us);
-  void record_message(uint32_t from, uint32_t to, const PeerBytes& message, uint64_t delay_us);
+  void record_segment(uint32_t from, uint32_t to, uint64_t bytes, uint64_t delay_us);
   // Call periodically. `healthy_us` is the time since the last fault or membership change.
   void poll(FaultHost& host, uint64_t now_us, uint64_t load_us, uint64_t healthy_us,
             Findings& findings);

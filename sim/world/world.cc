@@ -27,10 +27,6 @@ constexpr uint32_t kCanaryPerMillion = 10'000;
 // The maximum clock offset, reached by a single node. Idempotency keys last for ten minutes of its
 // time.
 constexpr int64_t kMaxClockOffsetMs = 4 * 60'000;
-constexpr uint64_t kStopRequest = UINT64_MAX;  // the request ID of ClusterChange::Kind::kStop
-constexpr uint64_t kExitPollUs = 1'000;
-constexpr uint64_t kMaxDrainUs = 5'000'000;
-constexpr uint64_t kReconnectUs = 50'000;
 constexpr int64_t kClockMarginMs = 5'000;
 
 NodeOptions options_of(const Scenario& scenario, uint32_t machine, bool buffered) {
@@ -60,6 +56,25 @@ NodeOptions options_of(const Scenario& scenario, uint32_t machine, bool buffered
   return options;
 }
 
+// The timers of the peer links scale with the heartbeats, so that short runs reach them.
+ProcessOptions process_options(const Scenario& scenario) {
+  ProcessOptions process;
+  PeerOptions& peers = process.peers;
+  const auto scaled = [&](uint64_t default_ms, uint64_t min_ms) {
+    return std::min(default_ms,
+                    std::max(min_ms, default_ms * scenario.node.heartbeat_us() / 1'000'000));
+  };
+  const uint64_t round_trips_ms = 4 * round_trip_us(scenario) / 1000;
+  peers.connect_timeout_ms = scaled(peers.connect_timeout_ms, 1000 + round_trips_ms);
+  peers.receive_timeout_ms = scaled(peers.receive_timeout_ms, 3000 + round_trips_ms);
+  peers.ping_interval_ms = peers.receive_timeout_ms / 5;
+  peers.max_retry_ms = scaled(peers.max_retry_ms, peers.retry_ms);
+  peers.compresses = false;
+  if (scenario.workload.users != 0) process.admin_secret = kAdminSecret;
+  process.connections = scenario.connections;
+  return process;
+}
+
 // The largest offset that keeps any two clocks within the tolerated drift of each other.
 int64_t clock_offset_ms(const Scenario& scenario, uint32_t machines) {
   if (machines == 1) return kMaxClockOffsetMs;
@@ -76,7 +91,7 @@ bool has_random_knobs(const FaultPlan& plan, Chooser& chooser) {
 
 }  // namespace
 
-WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
+WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink sink, FaultHost& host)
     : scenario_(scenario),
       chooser_(std::move(chooser)),
       trace_(std::move(sink)),
@@ -87,9 +102,13 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       configuration_oracle_(findings_),
       // Uses a separate Chooser, so that the canary does not change the run.
       should_fail_canary_(Chooser(~chooser_.seed()).chance(kCanaryPerMillion)),
+      links_(std::make_unique<LinkMatrix>(scenario.nodes.count + scenario.nodes.spare_count,
+                                          chooser_, now_us_)),
+      tcp_(*links_, chooser_, queue_, trace_, now_us_,
+           std::min<uint64_t>(scenario.node.heartbeat_us(), 200'000)),
       permanent_faults_(scenario),
       open_loop_(scenario, *keyspace_),
-      redis_load_(scenario),
+      redis_load_(scenario, host, chooser_, findings_),
       bucket_changes_(scenario),
       site_monitor_(scenario),
       scripted_steps_(scenario),
@@ -100,22 +119,26 @@ World::World(const Scenario& scenario, uint64_t seed, Trace::Sink sink)
     : World(scenario, Chooser(seed), std::move(sink)) {}
 
 World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
-    : WorldState(scenario, std::move(chooser), std::move(sink)) {
+    : WorldState(scenario, std::move(chooser), std::move(sink), *this) {
   is_buffered_ =
       scenario.durability == Scenario::Durability::kBuffered ||
       (scenario.durability == Scenario::Durability::kEither &&
        chooser_.stream(StreamKind::kWorld).chance(Decision::kUseBufferedDurability, 500'000));
+  obeys_health_ = has_only_planned_changes(scenario) &&
+                  chooser_.stream(StreamKind::kMonitor).chance(Decision::kInjectFault, 750'000);
   machines_.resize(scenario.nodes.count + scenario.nodes.spare_count);
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
-    machines_[machine].node =
-        Box<SimNode>(SimNode(machine, options_of(scenario, machine, is_buffered_), *this));
+    machines_[machine].node = std::make_unique<SimNode>(
+        machine, options_of(scenario, machine, is_buffered_), process_options(scenario), *this);
     machines_[machine].node->set_cpu_cost(scenario.cost);
     machines_[machine].node->disk().set_capacity(scenario.disk_capacity_bytes);
   }
-  links_ = Box<LinkMatrix>(LinkMatrix(node_count(), chooser_, now_us_));
+  tcp_.set_observer([this](uint32_t from, uint32_t to, uint64_t bytes, uint64_t delay_us) {
+    if (is_monitoring_sites()) site_monitor_.record_segment(from, to, bytes, delay_us);
+  });
   if (!scenario.sites.names.empty())
     links_->set_sites(uint32_t(scenario.sites.names.size()), scenario.sites.links);
-  sim_operator_ = Box<SimOperator>(SimOperator(scenario, chooser_, findings_, *this));
+  sim_operator_ = std::make_unique<SimOperator>(scenario, chooser_, findings_, *this);
   const FaultInjector::Limits limits{is_buffered_,
                                      scenario.duration_ms,
                                      node_count(),
@@ -123,7 +146,7 @@ World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
                                      scenario.workload.sites,
                                      2 * scenario.node.max_clock_drift_ms,
                                      scenario.node.heartbeat_us()};
-  faults_ = Box<FaultInjector>(FaultInjector(scenario.faults, limits, chooser_, *this));
+  faults_ = std::make_unique<FaultInjector>(scenario.faults, limits, chooser_, *this);
   ClusterShape shape;
   shape.nodes = node_count();
   shape.sites = scenario.workload.sites;
@@ -136,38 +159,20 @@ World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
   }
   for (const ScriptedStep& step : scenario.timeline)
     shape.is_stable &= step.action != ScriptedStep::Action::kLoseDisk;
-  oracles_ = Box<OracleDispatcher>(OracleDispatcher(*keyspace_, findings_, shape));
+  oracles_ = std::make_unique<OracleDispatcher>(*keyspace_, findings_, shape);
   for (uint32_t client = 0; client < scenario.workload.clients; ++client) {
     clients_.emplace_back(client, scenario_.workload, *keyspace_, workload_, chooser_, *oracles_,
                           client_stats_, *this);
   }
-  last_reply_us_.resize(clients_.size(), 0);
-  attach();
 }
 
-World::World(const World& other)
-    : ClientHost(), NodeHost(), FaultHost(), OperatorHost(), ScriptedStepHost(), WorldState(other) {
+// Closing connections draws random numbers and notifies clients.
+World::~World() {
   trace_.set_sink(nullptr);
   trace_.set_listener(nullptr);
   chooser_.record_to(nullptr);
-  attach();
+  for (Machine& machine : machines_) machine.node->power_off();
 }
-
-// Binds the references between the components.
-void World::attach() {
-  disk_oracle_.attach(findings_);
-  configuration_oracle_.attach(findings_);
-  for (Machine& machine : machines_) machine.node->attach(*this);
-  links_->attach(chooser_, now_us_);
-  sim_operator_->attach(chooser_, findings_, *this);
-  faults_->attach(chooser_, *this);
-  oracles_->attach(findings_);
-  for (SimClient& client : clients_) {
-    client.attach(workload_, chooser_, *oracles_, client_stats_, *this);
-  }
-}
-
-World::~World() = default;
 
 RunResult World::run() {
   start();
@@ -186,7 +191,7 @@ void World::start() {
 }
 
 bool World::advance() {
-  if (phase_ == Phase::kDone || !findings_.has_no_violations() || is_node_lost_) return false;
+  if (has_ended()) return false;
   const Event event = last_event_ = queue_.pop();
   now_us_ = event.time_us;
   trace_.record_event(event, chooser_.draws());
@@ -206,19 +211,9 @@ bool World::advance() {
 }
 
 std::string World::describe_payload(const Event& event) const {
-  switch (event.kind) {
-    case EventKind::kPeerMessage: {
-      const InFlightMessage& message = in_flight_.peek(event.payload);
-      return peer_message_name(message.message.bytes) + " from n" + std::to_string(message.sender);
-    }
-    case EventKind::kFault:
-      return to_string(FaultKind(event.payload & 0xff));
-    case EventKind::kReply:
-      return "response from n" + std::to_string(event.shard);
-    default:
-      return is_client_event(event.kind) ? ""
-                                         : machines_[event.actor].node->describe_payload(event);
-  }
+  if (event.is_segment) return tcp_.describe(event);
+  if (event.kind == EventKind::kFault) return to_string(FaultKind(event.payload & 0xff));
+  return is_client_event(event.kind) ? "" : machines_[event.actor].node->describe_payload(event);
 }
 
 std::pair<uint64_t, uint64_t> World::fingerprint() const {
@@ -237,12 +232,10 @@ std::pair<uint64_t, uint64_t> World::fingerprint() const {
 }
 
 void World::handle(const Event& event) {
+  if (event.is_segment) return tcp_.handle(event);
   switch (event.kind) {
     case EventKind::kBoot:
       return boot(event.actor);
-    case EventKind::kReply:
-      return clients_[event.actor].on_response(
-          replies_.take(event.payload), event.start_id != machines_[event.shard].node->start_id());
     case EventKind::kDisconnect:
       return clients_[event.actor].on_disconnect();
     case EventKind::kThink:
@@ -268,7 +261,8 @@ void World::handle(const Event& event) {
       bucket_changes_.step(*this, chooser_.stream(StreamKind::kBucketChange), now_us_);
       return schedule_load(EventKind::kBucketChange, BucketChangeLoad::kStepUs);
     case EventKind::kExit:
-      return poll_exit(event);
+      if (event.start_id != machines_[event.actor].node->start_id()) return;
+      return crash(event.actor, SimDiskImage::CrashKind::kKill, "shutdown for a restart");
     case EventKind::kScriptedStep:
       return scripted_steps_.run_step(*this, uint32_t(event.payload));
     case EventKind::kOperator: {
@@ -314,102 +308,28 @@ void World::trace_step(const std::string& text) {
   trace_.note(now_us_, {EventSource::Kind::kOperator, 0, "timeline"}, text);
 }
 
-// ---- Peer messages
-
-void World::send_to_peer(uint32_t from, const std::string& address, PeerBytes message) {
-  uint32_t machine = 0;
-  while (machine < machines_.size() && machines_[machine].node->options().address != address)
-    ++machine;
-  if (machine == machines_.size()) {
-    ++links_->stats().unreachable_drops;
-    return update_connection(from, address, std::nullopt);
-  }
-  const LinkMatrix::SendResult sent =
-      links_->send(from, machine, message.bytes.size(), message.traffic);
-  if (is_monitoring_sites() && sent.copies > 0)
-    site_monitor_.record_message(from, machine, message, sent.arrival_us[0] - now_us_);
-  // A cut link gives no notice. After a reset, the connection is closed for a moment.
-  if (links_->is_connected(from, machine) && sent.copies > 0) {
-    const SimNode& target = *machines_[machine].node;
-    PeerConnection& known = machines_[from].connections[address];
-    if (std::exchange(known.number, sent.connection) != sent.connection && known.start_id)
-      known.closed_until_us = now_us_ + kReconnectUs;
-    const bool is_open = target.is_up() && now_us_ >= known.closed_until_us;
-    update_connection(from, address,
-                      is_open ? std::optional(target.peer_start_id()) : std::nullopt);
-  }
-  if (sent.copies == 0 && trace_.has_observers())
-    trace_.report_delivery(now_us_, {from, machine, sent.result, message.bytes});
-  const auto enqueue = [&](uint32_t copy, PeerBytes&& payload) {
-    Event event;
-    event.kind = EventKind::kPeerMessage;
-    event.actor = machine;
-    event.time_us = sent.arrival_us[copy];
-    event.digest = digest_of(payload.bytes);
-    // If the receiving process ends, its connections and the messages in flight on them are lost.
-    event.start_id = machines_[machine].node->start_id();
-    InFlightMessage in_flight{from, machines_[from].node->start_id(), sent.connection,
-                              std::move(payload)};
-    event.payload = in_flight_.put(std::move(in_flight));
-    queue_.push(event);
-  };
-  for (uint32_t copy = 0; copy + 1 < sent.copies; ++copy) enqueue(copy, PeerBytes(message));
-  if (sent.copies > 0) enqueue(sent.copies - 1, std::move(message));
-}
-
-void World::update_connection(uint32_t from, const std::string& address,
-                              std::optional<uint64_t> start_id) {
-  PeerConnection& known = machines_[from].connections[address];
-  if (std::exchange(known.is_reported, true) && known.start_id == start_id) return;
-  known.start_id = start_id;
-  machines_[from].node->report_link({address, start_id.has_value(), start_id.value_or(0)});
-}
-
 void World::reset_connections(uint32_t machine) {
-  links_->reset_connections(machine);
   const ChoiceStream choices = chooser_.stream(StreamKind::kMachine, machine);
-  for (auto& [address, connection] : machines_[machine].connections) {
-    ++connection.number;
-    connection.closed_until_us =
-        now_us_ + choices.below(Decision::kRestartWait, 2 * scenario_.node.heartbeat_us());
-    update_connection(machine, address, std::nullopt);
-  }
+  tcp_.reset_peer_connections(
+      machine, now_us_ + choices.below(Decision::kRestartWait, 2 * scenario_.node.heartbeat_us()));
 }
 
-std::optional<PeerBytes> World::take_peer_message(const Event& event) {
-  InFlightMessage arrived = in_flight_.take(event.payload);
-  NetworkStats& stats = links_->stats();
-  const SimNode& receiver = *machines_[event.actor].node;
-  const bool listening = receiver.is_up() && receiver.start_id() == event.start_id;
-  const DeliveryResult result = links_->deliver(arrived.sender, event.actor, arrived.connection);
-  const bool delivered = result == DeliveryResult::kArrived;
-  if (trace_.has_observers())
-    trace_.report_delivery(
-        now_us_,
-        {arrived.sender, event.actor,
-         delivered && !listening ? DeliveryResult::kReceiverDown : result, arrived.message.bytes});
-  if (!delivered) return std::nullopt;
-  ++(listening ? stats.arrived : stats.unreachable_drops);
-  if (arrived.start_id != machines_[arrived.sender].node->start_id()) ++stats.after_sender_exit;
-  return std::move(arrived.message);
+void World::on_handover(uint32_t node, const std::optional<ClientError>& error) {
+  trace_operator(
+      absl::StrCat("handover of ", machine_name(node), ": ", error ? error->message : "ok"));
+  machines_[node].has_handed_over = true;
+  // A successor that is still joining may copy from other nodes for longer than the limit (H5).
+  const bool awaits_join =
+      now_us_ >= machines_[node].stopping_since_us + 10'000'000 && !why_not_quiescent().empty();
+  if (error && error->code != ErrorCode::kNotReady && !awaits_join &&
+      has_only_planned_changes(scenario_)) {
+    findings_.record_violation(Property::kRedisNoDisruption,
+                               absl::StrCat("the handover of ", machine_name(node), " failed"));
+  }
 }
 
 void World::on_operator_response(uint32_t node, ClusterChangeReply&& reply) {
-  if (reply.request == kStopRequest) {
-    trace_operator(absl::StrCat("handover of ", machine_name(node), ": ",
-                                reply.error ? reply.error->message : "ok"));
-    // A successor that is still joining may copy from other nodes for longer than the limit (H5).
-    const bool awaits_join =
-        now_us_ >= machines_[node].stopping_since_us + 10'000'000 && !why_not_quiescent().empty();
-    if (reply.error && reply.error->code != ErrorCode::kNotReady && !awaits_join &&
-        has_only_planned_changes(scenario_)) {
-      findings_.record_violation(Property::kRedisNoDisruption,
-                                 absl::StrCat("the handover of ", machine_name(node), " failed"));
-    }
-    machines_[node].drain_deadline_us = now_us_ + kMaxDrainUs;
-    return schedule_exit(node);
-  }
-  if (reply.request == BucketChangeLoad::kRequestId)
+  if (reply.request >= BucketChangeLoad::kFirstRequestId)
     return bucket_changes_.record_command_reply(reply);
   if (reply.request >= kFirstUserRequest) return on_user_change_response(node, reply);
   Event event;
@@ -426,30 +346,14 @@ void World::on_operator_response(uint32_t node, ClusterChangeReply&& reply) {
 
 // ---- Clients
 
-bool World::send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) {
-  if (!accepts_clients(node)) return false;
-  return machines_[node].node->submit_request(client, user, std::move(bytes));
+bool World::send_request(uint32_t node, const BinaryRequest& request) {
+  return accepts_clients(node) && machines_[node].node->submit_request(request);
 }
 
-void World::send_to_client(uint32_t node, uint32_t client, std::string bytes) {
-  if (client >= clients_.size()) {
-    return scenario_.timeline.empty() ? open_loop_.record_response(client, bytes, findings_)
-                                      : scripted_steps_.record_response(*this, client, bytes);
-  }
-  if (clients_[client].needs_immediate_delivery(bytes))
-    return clients_[client].on_response(bytes, false);
-  const uint64_t delay_us =
-      5 + chooser_.stream(StreamKind::kConnection, client).below(Decision::kReplyDelay, 100);
-  last_reply_us_[client] = std::max(last_reply_us_[client], now_us_ + delay_us);
-  Event event;
-  event.kind = EventKind::kReply;
-  event.actor = client;
-  event.shard = uint16_t(node);
-  event.time_us = last_reply_us_[client];
-  event.start_id = machines_[node].node->start_id();
-  event.digest = digest_of(bytes);
-  event.payload = replies_.put(std::move(bytes));
-  queue_.push(event);
+void World::on_response(uint32_t client, std::string_view bytes, bool before_crash) {
+  if (has_lane(client)) return clients_[client].on_response(bytes, before_crash);
+  if (scenario_.timeline.empty()) return open_loop_.record_response(client, bytes, findings_);
+  if (!before_crash) scripted_steps_.record_response(*this, client, bytes);
 }
 
 void World::schedule_wakeup(uint32_t client, uint64_t delay_us) {
@@ -537,6 +441,7 @@ void World::check_response(const Call& call, const ClientReply& reply, uint64_t 
       reply.kind != ClientReply::Kind::kError)
     site_monitor_.record_response(call.node, call.bucket, call.is_mutation(), now_us_ - sent_at_us);
   check_timestamp(call, reply);
+  check_readiness(call, reply, sent_at_us);
   // A few requests that wait for a faulty replica can exhaust limits that are lower than usual.
   static const NodeOptions defaults;
   if (phase_ == Phase::kPermanentFaults && reply.kind == ClientReply::Kind::kError &&
@@ -644,15 +549,8 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   record_clock_lead(machine.node->time().highest_lead_ms());
   sim_operator_->on_crash(index);
   machine.node->crash(kind);
-  machine.is_stopping = false;
-  machine.drain_deadline_us = 0;
-  machine.connections.clear();
-  // The kernel closes the connections of a process, unless the whole machine fails.
-  for (uint32_t peer = 0; peer < machines_.size(); ++peer) {
-    if (kind == SimDiskImage::CrashKind::kKill && machines_[peer].node->is_up() &&
-        links_->is_connected(index, peer))
-      update_connection(peer, machine.node->options().address, std::nullopt);
-  }
+  machine.has_handed_over = false;
+  machine.ready_us = 0;
   machine.last_crash_us = last_unhealthy_us_ = now_us_;
   disk_oracle_.inspect(index, machine.node->disk());
   oracles_->on_crash(index, step());
@@ -679,42 +577,13 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
 }
 
 void World::restart(uint32_t machine) {
-  if (!machines_[machine].node->is_up() || std::exchange(machines_[machine].is_stopping, true))
-    return;
+  if (!machines_[machine].node->is_up() || node(machine).is_stopping()) return;
   machines_[machine].stopping_since_us = now_us_;
   trace_operator(machine_name(machine) + " is stopped for a restart");
-  if (!why_not_quiescent().empty() || !node(machine).shards()[0].configuration()->has_database())
+  if ((!obeys_health_ && !why_not_quiescent().empty()) ||
+      !node(machine).shards()[0].configuration()->has_database())
     redis_load_.excuse_disruption();
-  machines_[machine].node->change_cluster({ClusterChange::Kind::kStop, kStopRequest, ""});
-}
-
-void World::schedule_exit(uint32_t machine) {
-  Event event;
-  event.kind = EventKind::kExit;
-  event.actor = machine;
-  event.start_id = machines_[machine].node->start_id();
-  event.time_us = now_us_ + kExitPollUs;
-  queue_.push(event);
-}
-
-void World::poll_exit(const Event& event) {
-  const Machine& machine = machines_[event.actor];
-  if (event.start_id != machine.node->start_id()) return;
-  if (!machine.node->is_idle() && now_us_ < machine.drain_deadline_us)
-    return schedule_exit(event.actor);
-  crash(event.actor, SimDiskImage::CrashKind::kKill, "shutdown for a restart");
-}
-
-// With failures, changes may overlap in any way. Without them, a change waits until all nodes are
-// ready, as a rolling restart does. A restart also waits for the nodes that are leaving.
-bool World::allows_planned_change(FaultKind kind) const {
-  if (!has_only_planned_changes(scenario_)) return true;
-  return std::ranges::all_of(machines_in_service(), [&](uint32_t index) {
-    const Machine& machine = machines_[index];
-    return machine.node->is_up() && !machine.is_stopping &&
-           std::ranges::all_of(machine.node->shards(), &Shard::is_ready) &&
-           (is_membership_fault(kind) || is_serving_member(index));
-  });
+  machines_[machine].node->shut_down();
 }
 
 void World::change_disk(uint32_t machine, const SimRecordStore* backup) {
@@ -730,7 +599,7 @@ void World::change_disk(uint32_t machine, const SimRecordStore* backup) {
   machines_[machine].old_records.reset();
   disk_oracle_.reset_node(machine);
   faults_->set_disk_corrupt(machine, false, now_us_);
-  disk_changed_us_ = now_us_;
+  disk_changed_us_ = last_membership_change_us_ = now_us_;
 }
 
 // The phases of a run, the conditions for advancing between them, and the periodic checks.
@@ -758,7 +627,7 @@ const char* name_of(int phase) {
 }  // namespace
 
 bool World::are_clients_done() const {
-  return open_loop_.is_idle() && redis_load_.is_idle() &&
+  return open_loop_.is_idle() && redis_load_.is_idle() && hostile_clients_.is_idle() &&
          std::all_of(clients_.begin(), clients_.end(),
                      [](const SimClient& client) { return client.is_done(); });
 }
@@ -849,6 +718,7 @@ void World::enter_phase(Phase phase) {
   } else if (phase == Phase::kLoad) {
     mode = load_mode;
     faults_->start(now_us_);
+    links_->throttle_first_site(scenario_.sites.throttled_kbit_per_s);
     scripted_steps_.start(*this);
     if (scenario_.redis.clients > 0) schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
     if (bucket_changes_.is_enabled())
@@ -935,7 +805,7 @@ std::string World::why_not_converged_now() {
 std::string World::why_not_done() const {
   if (!are_clients_done()) return "clients are waiting for responses";
   for (const Machine& machine : machines_) {
-    if (machine.is_stopping) return "a node is shutting down";
+    if (machine.node->is_stopping()) return "a node is shutting down";
   }
   if (is_single_node()) return machines_[0].node->is_up() ? "" : "the node is down";
   if (std::string reason = why_not_quiescent(); !reason.empty()) return reason;
@@ -968,6 +838,15 @@ bool World::poll_bootstrap_faults() {
   faults_->stop(now_us_);
   phase_since_us_ = now_us_;
   return true;
+}
+
+std::pair<Property, std::string> World::advance_probe() {
+  if (!probe_.is_done()) {
+    probe_.step(serving_machines(), now_us_);
+    return {Property::kResponseWithinDeadline, "writes of new keys are waiting for responses"};
+  }
+  const bool is_healthy = safe_us_ >= phase_since_us_ || has_lasting_problem();
+  return {Property::kHealthAccurate, is_healthy ? "" : "no restart is safe: " + restart_obstacle_};
 }
 
 void World::advance_phase() {
@@ -1023,10 +902,9 @@ void World::advance_phase() {
       reason = "clients are waiting for responses";
       break;
     case Phase::kProbe:
-      if (probe_.is_done()) return enter_phase(Phase::kDone);
-      probe_.step(serving_machines(), now_us_);
       limit_us = max_settle_us_;
-      reason = "writes of new keys are waiting for responses";
+      std::tie(property, reason) = advance_probe();
+      if (reason.empty()) return enter_phase(Phase::kDone);
       break;
     case Phase::kDone:
       return;
@@ -1048,6 +926,15 @@ void World::track_quiescence() {
   }
   if (now_us_ <= permanent_faults_.disks_drained_us()) last_unhealthy_us_ = now_us_;
   if (!is_settled()) last_unsettled_us_ = now_us_;
+  if (std::ranges::any_of(machines_,
+                          [](const Machine& machine) {
+                            return machine.node->is_up() &&
+                                   std::ranges::any_of(
+                                       machine.node->shards()[0].configuration()->partitions,
+                                       &Partition::is_moving);
+                          }) ||
+      sim_operator_->has_jobs())
+    last_membership_change_us_ = now_us_;
   if (is_monitoring_sites()) {
     // The lag of the stable time is relative to the wall clock.
     const uint64_t disturbed_us =
@@ -1097,6 +984,9 @@ void World::run_periodic_checks() {
   track_lasting_faults();
   change_users();
   track_quiescence();
+  poll_reports();
+  hostile_clients_.step(*this, chooser_.stream(StreamKind::kHostileClients), now_us_,
+                        phase_ == Phase::kLoad);
   check_single_cluster();
   check_scrubs();
   check_expired_values();

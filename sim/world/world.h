@@ -46,9 +46,7 @@ class World : public ClientHost,
   World(const Scenario& scenario, Chooser chooser, Trace::Sink sink = nullptr);
   World(const Scenario&&, uint64_t, Trace::Sink = nullptr) = delete;
   World(const Scenario&&, Chooser, Trace::Sink = nullptr) = delete;
-  // A copy is independent of the original and continues exactly as the original would. The copy
-  // writes no trace until set_sink() is called.
-  World(const World& other);
+  World(const World&) = delete;
   World& operator=(const World&) = delete;
   ~World() override;
 
@@ -58,10 +56,13 @@ class World : public ClientHost,
   // advance() handles one event.
   void start();
   bool advance();
+  bool has_ended() const {
+    return phase_ == Phase::kDone || !findings_.has_no_violations() || is_node_lost_;
+  }
   RunResult result();
 
   void set_sink(Trace::Sink sink) { trace_.set_sink(std::move(sink)); }
-  // `listener` must outlive the world or be removed first. Copies do not inherit it.
+  // `listener` must outlive the world or be removed first.
   void set_listener(TraceListener* listener) { trace_.set_listener(listener); }
   // Branches the run: later random decisions come from `prefix`, if given, and then from `seed`.
   void reseed(uint64_t seed, std::shared_ptr<const Script> prefix = nullptr) {
@@ -100,13 +101,9 @@ class World : public ClientHost,
   // A hash of the shards and disks of all machines, independent of the path to this state.
   std::pair<uint64_t, uint64_t> fingerprint() const;
 
- protected:
-  // From NodeHost. Tests override it to modify peer messages.
-  std::optional<PeerBytes> take_peer_message(const Event& event) override;
-
  private:
   // ---- ClientHost
-  bool send_request(uint32_t client, uint32_t node, UserId user, std::string bytes) override;
+  bool send_request(uint32_t node, const BinaryRequest& request) override;
   UserId pick_user(const ChoiceStream& choices) const override { return users_.pick_user(choices); }
   void schedule_wakeup(uint32_t client, uint64_t delay_us) override;
   uint64_t next_call_id() override { return ++last_call_id_; }
@@ -125,19 +122,25 @@ class World : public ClientHost,
   Chooser& chooser() override { return chooser_; }
   Trace& trace() override { return trace_; }
   Findings& findings() override { return findings_; }
-  void schedule(Event event) override { queue_.push(event); }
-  void send_to_client(uint32_t node, uint32_t client, std::string bytes) override;
-  void send_to_peer(uint32_t from, const std::string& address, PeerBytes message) override;
-  void on_redis_reply(uint32_t client, uint32_t tag, const ClientReply& reply) override {
+  void schedule(Event event, uint64_t cause) override { queue_.push(event, cause); }
+  SimTcp& tcp() override { return tcp_; }
+  std::map<uint64_t, uint32_t>& machines_by_process() override { return machines_by_process_; }
+  std::optional<Credentials> credentials_of(UserId user) const override {
+    return users_.credentials_of(user);
+  }
+  bool needs_immediate_response(uint32_t client, uint32_t request_id) const override {
+    return has_lane(client) && clients_[client].needs_immediate_delivery(request_id);
+  }
+  void on_response(uint32_t client, std::string_view bytes, bool before_crash) override;
+  bool has_lane(uint32_t client) const override { return client < clients_.size(); }
+  void on_direct_reply(uint32_t client, uint32_t tag, const ClientReply& reply) override {
     if (client >= AvailabilityProbe::kFirstClient)
       return probe_.record_reply(tag, reply, now_us_, findings_);
     if (client >= BucketChangeLoad::kFirstClient)
       return bucket_changes_.record_reply(client, tag, reply, findings_);
-    redis_load_.record_reply(*this, chooser_, client, tag, reply, findings_);
+    redis_load_.record_creation(client, reply);
   }
-  void on_broadcast(uint32_t node, const Broadcast& message) override {
-    redis_load_.record_broadcast(*this, node, message, now_us_, findings_);
-  }
+  void on_handover(uint32_t node, const std::optional<ClientError>& error) override;
   void on_fallback(uint32_t node, uint64_t key_hash) override;
   void on_operator_response(uint32_t node, ClusterChangeReply&& reply) override;
   void on_crash_point(uint32_t node, CrashPoint point) override {
@@ -162,7 +165,7 @@ class World : public ClientHost,
     return sim_operator_->machines_in_service();
   }
   bool accepts_clients(uint32_t machine) const override {
-    return sim_operator_->accepts_clients(machine) && machines_[machine].drain_deadline_us == 0;
+    return sim_operator_->accepts_clients(machine) && !machines_[machine].has_handed_over;
   }
   SimNode& machine(uint32_t index) override { return *machines_[index].node; }
   LinkMatrix& links() override { return *links_; }
@@ -197,14 +200,7 @@ class World : public ClientHost,
   void replace_disk(uint32_t machine) override { sim_operator_->wipe({machine}); }
   void trace_step(const std::string& text) override;
 
-  void attach();
   void handle(const Event& event);
-  void schedule_exit(uint32_t machine);
-  void poll_exit(const Event& event);
-  // Tells `from` about its connection to `address` if that has changed. `start_id` identifies the
-  // process at the other end, and is nullopt if the connection is closed.
-  void update_connection(uint32_t from, const std::string& address,
-                         std::optional<uint64_t> start_id);
   void boot(uint32_t index);
   void record_clock_lead(int64_t lead_ms);
   void run_periodic_checks();
@@ -217,6 +213,8 @@ class World : public ClientHost,
   void on_user_change_response(uint32_t node, const ClusterChangeReply& reply);
   bool may_have_delayed_requests() const;
   bool poll_bootstrap_faults();
+  // Returns the property that the last phase is waiting for, and the reason; empty if it is done.
+  std::pair<Property, std::string> advance_probe();
   void advance_phase();
   void enter_phase(Phase phase);
   void assign_scripts(std::vector<Call> calls);
@@ -261,6 +259,25 @@ class World : public ClientHost,
   void check_site_times();
   void check_loss_report();
   void check_expired_values();
+  void watch_damage(uint32_t victim, PlacementId placement, Family family, const std::string& key);
+
+  // ---- Readiness, health and scrub reports (world_reports.cc)
+  void poll_reports();
+  void probe_readiness(uint32_t index, bool limits_lag);
+  void check_lagging_node(uint32_t index, uint64_t sent_us);
+  void check_readiness(const Call& call, const ClientReply& reply, uint64_t sent_at_us);
+  bool is_restart_safe() const;
+  std::optional<PlacementId> find_missing_write(uint32_t source, uint32_t target,
+                                                uint64_t time_us) const;
+  // `configuration` is that of the node when the request was sent.
+  void check_health(uint32_t asked, uint64_t sent_us, const Configuration& configuration,
+                    const std::string& body);
+  std::string why_restart_unsafe(const Configuration& configuration, uint64_t since_us) const;
+  void check_site_lag(uint32_t asked, const std::string& site, uint64_t sent_us, uint64_t lag_ms);
+  bool has_lasting_problem() const;
+  void poll_scrubs();
+  bool is_still_damaged(const DamagedRecord& damage) const;
+  void check_scrub_status(uint32_t index, uint64_t sent_us, const std::string& body);
 };
 
 }  // namespace vordb::sim

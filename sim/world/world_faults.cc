@@ -166,11 +166,20 @@ void World::track_lasting_faults() {
       std::ranges::any_of(machines_in_service(), is_lagging))
     last_lagging_us_ = now_us_;
   if (phase_ != Phase::kSettle || now_us_ < next_scrub_us_ ||
-      std::ranges::none_of(damaged_keys_, [](const auto& key) { return key.second; }))
+      (damaged_records_.empty() &&
+       std::ranges::none_of(damaged_keys_, [](const auto& key) { return key.second; })))
     return;
+  // If a single disk was damaged, the operator may trust an intact one.
+  const bool may_trust =
+      damaged_records_.size() == 1 && next_scrub_us_ == 0 &&
+      std::ranges::count_if(
+          machines_, [](const Machine& machine) { return machine.node->disk().is_tampered(); }) ==
+          1 &&
+      chooser_.stream(StreamKind::kMonitor).chance(Decision::kInjectFault, 500'000);
   next_scrub_us_ = now_us_ + 2 * recovery_time_us(scenario_);
   for (SimNode* node : serving_machines()) {
-    if (node->is_up()) node->start_scrub();
+    if (node->is_up())
+      node->start_scrub(may_trust ? machine_name(damaged_records_[0].witness) : "");
   }
 }
 
@@ -283,10 +292,37 @@ bool World::damage_record(FaultKind kind) {
   bucket_changes_.excuse();
   disk.tamper(family_of(placement), record.key,
               is_lost ? std::nullopt : std::optional(record.value));
+  // The replicas of a Redis key have summaries that may differ.
+  if (!configuration->bucket(std::string_view(key.bucket))->is_redis())
+    watch_damage(victim, placement, family_of(placement), record.key);
   // The node's cache may hide the damage.
   if (choices.chance(Decision::kIsKill, 600'000))
     crash(victim, SimDiskImage::CrashKind::kKill, "crash");
   return true;
+}
+
+void World::watch_damage(uint32_t victim, PlacementId placement, Family family,
+                         const std::string& key) {
+  const auto live_dots = [&](const SimRecord* record) {
+    crdt::Entry entry;
+    std::vector<crdt::Dot> dots;
+    if (!record || !decode_entry(key, record->value, &entry).ok()) return dots;
+    for (const crdt::LiveDot& live : entry.live) {
+      if (!live.payload.is_tombstone && live.payload.expires_at_ms == 0) dots.push_back(live.dot);
+    }
+    return dots;
+  };
+  const SimRecord* own = find_record(node(victim).disk().records(), family, key);
+  const crdt::VnodeClock clock = stored_clocks(node(victim).disk())[placement];
+  for (const uint32_t witness : machines_in_service()) {
+    const SimRecord* copy = find_record(node(witness).disk().records(), family, key);
+    if (!why_not_quiescent().empty() || site_of(witness) != site_of(victim) ||
+        live_dots(copy).empty() || live_dots(copy) == live_dots(own) ||
+        stored_clocks(node(witness).disk())[placement] != clock)
+      continue;
+    return damaged_records_.push_back(
+        {victim, witness, placement, family, key, own ? own->value : "", copy->value, now_us_});
+  }
 }
 
 // The other two replicas must be intact and current.
@@ -376,6 +412,7 @@ void World::check_timestamp(const Call& call, const ClientReply& reply) {
 
 bool World::was_overloaded_since(uint64_t time_us) const {
   return open_loop_.was_overloaded_since(time_us) ||
+         hostile_clients_.last_exhaustion_us() >= std::max<uint64_t>(time_us, 1) ||
          std::ranges::any_of(machines_, [&](const Machine& machine) {
            return machine.node->last_overloaded_us() >= time_us;
          });
@@ -404,12 +441,15 @@ bool World::has_failed_since(uint64_t time_us) const {
 }
 
 ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
-  const uint64_t affected_us = earlier_by(since_us, recovery_time_us(scenario_));
+  // The faults before a successful health check explain no later errors.
+  const uint64_t affected_us = std::max(earlier_by(since_us, recovery_time_us(scenario_)),
+                                        safe_reported_us_ <= since_us ? safe_us_ : 0);
   ErrorCauses causes;
   const uint64_t starting_us =
       is_single_node() ? kStartingUs
                        : kStartingUs + kStartingHeartbeats * scenario_.node.heartbeat_us();
-  causes.node_starting = machines_[node].last_boot_us + starting_us >= since_us;
+  causes.node_starting =
+      machines_[node].last_boot_us + starting_us >= since_us || machines_[node].has_handed_over;
   causes.disk_full = faults_->was_low_on_space_since(earlier_by(since_us, kSpaceLagUs)) ||
                      std::ranges::any_of(machines_, [&](const Machine& machine) {
                        return machine.node->disk().last_filled_us() >= affected_us;

@@ -1,5 +1,4 @@
-// The entire state of a simulation (World), as a copyable value. Components refer to each other
-// through BoundRef, and the World that owns a copy rebinds these references.
+// The state of a simulation (World). Its components refer to each other, so it cannot be moved.
 #pragma once
 
 #include <array>
@@ -12,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/box.h"
+#include "core/crdt/vnode_clock.h"
 #include "core/env/marks.h"
 #include "sim/checkers/configuration_oracle.h"
 #include "sim/checkers/findings.h"
@@ -20,6 +19,7 @@
 #include "sim/checkers/user_oracle.h"
 #include "sim/machine/disk_oracle.h"
 #include "sim/machine/event_queue.h"
+#include "sim/machine/http_clients.h"
 #include "sim/machine/link_matrix.h"
 #include "sim/machine/node.h"
 #include "sim/machine/trace.h"
@@ -33,6 +33,7 @@
 #include "sim/world/bucket_change_load.h"
 #include "sim/world/fault_budget.h"
 #include "sim/world/fault_injector.h"
+#include "sim/world/hostile_clients.h"
 #include "sim/world/open_loop_load.h"
 #include "sim/world/permanent_fault_injector.h"
 #include "sim/world/redis_load.h"
@@ -55,45 +56,44 @@ struct WorldState {
     kDone
   };
 
-  // The state of a process' connection to a peer address, as last reported to the process.
-  struct PeerConnection {
-    bool is_reported = false;
-    std::optional<uint64_t> start_id;  // of the process at the other end; nullopt: closed
-    uint32_t number = 0;               // LinkMatrix::SendResult::connection
-    uint64_t closed_until_us = 0;      // after a reset
-  };
   struct Machine {
-    Box<SimNode> node;
+    std::unique_ptr<SimNode> node;
     uint64_t last_boot_us = 0;
     uint64_t last_crash_us = 0;
     uint32_t failed_boots = 0;                             // consecutive failures to start
     std::pair<uint64_t, uint64_t> inspected_digest{0, 0};  // the disk digest at the last inspection
-    std::map<std::string, PeerConnection> connections;
-    bool is_stopping = false;  // a planned shutdown has begun
     uint64_t stopping_since_us = 0;
-    uint64_t drain_deadline_us = 0;  // set once its handover has ended
-    uint64_t excused_groups = 0;     // of a doomed disk: the commits whose loss is excused
-    uint64_t wrong_clock_us = 0;     // when its clock was last seen wrong
+    uint64_t ready_us = 0;  // when its process last reported that it is ready; 0: it is not
+    std::map<uint64_t, std::map<PlacementId, crdt::VnodeClock>> progress;  // its disk, by time
+    bool has_handed_over = false;                                          // during its shutdown
+    uint64_t excused_groups = 0;  // of a doomed disk: the commits whose loss is excused
+    uint64_t wrong_clock_us = 0;  // when its clock was last seen wrong
     std::optional<SimRecordStore> old_records;  // the source of reverted records
     // The large values that had expired at the last check, and the process and epoch at that time.
     std::set<std::pair<std::string, Hlc>> expired_values;
     std::pair<uint32_t, uint64_t> expired_values_since;
   };
-  struct InFlightMessage {
-    uint32_t sender = 0;
-    uint32_t start_id = 0;    // identifies the sending process
-    uint32_t connection = 0;  // the link's connection number, to detect a reset in flight
-    PeerBytes message;
+  // A lost or reverted record, of which the machine `witness` has a live copy.
+  struct DamagedRecord {
+    uint32_t machine = 0;
+    uint32_t witness = 0;
+    PlacementId placement;
+    Family family = 0;
+    std::string key;
+    std::string value;  // empty if it is lost
+    std::string witness_value;
+    uint64_t time_us = 0;
+    std::optional<uint64_t> verified_ms = {};  // as first reported while no scrub was running
   };
 
-  // `scenario` must outlive the state and its copies.
-  WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink sink);
+  // `scenario` must outlive the state.
+  WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink sink, FaultHost& host);
 
   const Scenario& scenario_;
   Chooser chooser_;
   Trace trace_;
   Findings findings_;
-  std::shared_ptr<const WorkloadKeyspace> keyspace_;  // immutable, so copies share it
+  std::shared_ptr<const WorkloadKeyspace> keyspace_;
   Workload workload_;
   UserWorkload users_;
   UserOracle user_oracle_;
@@ -104,16 +104,28 @@ struct WorldState {
   uint64_t now_us_ = 0;
   EventQueue queue_;
   Event last_event_;
+  std::unique_ptr<LinkMatrix> links_;
+  SimTcp tcp_;
+  std::map<uint64_t, uint32_t> machines_by_process_;
   std::vector<Machine> machines_;
-  Box<LinkMatrix> links_;
-  Box<SimOperator> sim_operator_;
-  Box<FaultInjector> faults_;
+  std::unique_ptr<SimOperator> sim_operator_;
+  std::unique_ptr<FaultInjector> faults_;
   FaultHistory fault_history_;
   // The keys with a lost or reverted record, and whether the other replicas must outvote it.
   std::map<StoredKey, bool> damaged_keys_;
   // Those whose replicas may stay different, because a scrub destroys no write.
   std::set<StoredKey> unresolved_keys_;
   std::array<uint64_t, kMarkCount> marks_{};
+  std::vector<DamagedRecord> damaged_records_;
+  HttpClients http_{findings_};
+  HostileClients hostile_clients_{scenario_.connections, findings_};
+  bool obeys_health_ = false;  // the operator restarts a node only if the health check allows it
+  // When the latest health check that allowed a restart was sent, and when it returned.
+  uint64_t safe_us_ = 0;
+  uint64_t safe_reported_us_ = 0;
+  std::string restart_obstacle_;  // according to the latest check that did not
+  uint64_t next_progress_us_ = 0;
+  uint64_t last_membership_change_us_ = 0;  // when a member or a disk was last added or removed
   AvailabilityProbe probe_;
   PermanentFaultInjector permanent_faults_;
   OpenLoopLoad open_loop_;
@@ -123,11 +135,8 @@ struct WorldState {
   ScriptedStepRunner scripted_steps_;
   FaultPointInjector fault_points_;
   const bool has_random_knobs_;
-  Box<OracleDispatcher> oracles_;
+  std::unique_ptr<OracleDispatcher> oracles_;
   std::vector<SimClient> clients_;
-  std::vector<uint64_t> last_reply_us_;  // by client; keeps each connection in order
-  Pool<std::string> replies_;
-  Pool<InFlightMessage> in_flight_;
   Pool<ClusterChangeReply> operator_replies_;
   Phase phase_ = Phase::kBootstrap;
   std::string wait_reason_;  // why the next phase has not started

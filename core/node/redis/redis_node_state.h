@@ -53,6 +53,8 @@ class RedisNodeState {
     first_in_line.unlock();
     use(services_);
   }
+  // For the simulator's CPU model. Unlike the other methods, it is not thread-safe.
+  uint64_t match_steps() const { return services_.broker.match_steps(); }
 
  private:
   const std::string version_;

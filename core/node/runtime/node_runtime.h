@@ -55,6 +55,7 @@ class NodeRuntime {
   NodeActivity& activity() { return activity_; }
   PeerLinkPool& peers() { return peers_; }
   AdminService& admin() { return admin_; }
+  const RedisNodeState& redis() const { return *redis_; }
 
  private:
   System& system_;

@@ -68,8 +68,10 @@ std::string format_curve(const BlameResult& blame) {
 std::string format_jump(const BlameResult& blame, const BlameJump& jump, const Debugger& debugger) {
   const std::string text = absl::StrCat("\n", describe_jump(blame, jump), "\n");
   if (!jump.is_exact()) return text + "increase --seconds to narrow this range to one decision\n";
-  const auto event = debugger.event_details(jump.last_decision.event);
-  return event ? text + format_event_details(*event) : text;
+  const uint64_t event = jump.last_decision.event;
+  return event == 0 || event > debugger.event_count()
+             ? text
+             : text + format_event_details(debugger.event_details({event})[0]);
 }
 
 json point_json(const BlamePoint& point) {

@@ -285,12 +285,11 @@ void DebugSession::show_state(Arguments words) {
 
 void DebugSession::show_causes(Arguments) {
   json list = json::array();
-  for (const uint64_t event : debugger_.causes(kMaxCauses)) {
-    const std::optional<TimelineEvent> details = debugger_.event_details(event);
+  for (const TimelineEvent& details : debugger_.event_details(debugger_.causes(kMaxCauses))) {
     if (json_) {
-      list.push_back(event_json(*details));
+      list.push_back(event_json(details));
     } else {
-      out_ << format_event_line(*details) << "\n";
+      out_ << format_event_line(details) << "\n";
     }
   }
   if (json_) out_ << dump({{"ok", true}, {"events", list}});

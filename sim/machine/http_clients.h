@@ -1,0 +1,52 @@
+// Sends requests to the HTTP port of simulated nodes, each on its own connection.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "sim/machine/node.h"
+
+namespace vordb::sim {
+
+struct HttpResult {
+  int status = 0;
+  std::string body;
+};
+
+// Encodes a GET request. An empty `admin_secret` omits the credentials.
+std::string encode_http_get(std::string_view target, std::string_view admin_secret);
+// Removes the first response from `input`. Returns nullopt if it is incomplete.
+std::optional<HttpResult> take_http_response(std::string* input);
+
+class HttpClients {
+ public:
+  explicit HttpClients(Findings& findings) : findings_(findings) {}
+
+  // Sends a GET request as admin. `done` is not called if the node stops or is out of connections.
+  void get(SimNode& node, std::string_view target, std::function<void(const HttpResult&)> done);
+  // Closes the connections that are done. Call periodically.
+  void collect();
+  bool is_waiting_for(const SimNode& node, std::string_view target) const;
+  bool is_idle() const { return requests_.empty(); }
+
+ private:
+  struct Request {
+    const SimNode* node = nullptr;
+    uint32_t start_id = 0;
+    std::string target;
+    std::unique_ptr<ClientSocket> socket = {};
+    std::string input = {};
+    bool is_done = false;
+  };
+
+  Findings& findings_;
+  std::list<Request> requests_;
+  uint32_t count_ = 0;
+};
+
+}  // namespace vordb::sim

@@ -1,0 +1,66 @@
+// Clients that abuse a node's ports, one attack at a time, and check that the node keeps its
+// limits. The other clients and oracles check that it keeps serving meanwhile.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "sim/world/fault_injector.h"
+
+namespace vordb::sim {
+
+class HostileClients {
+ public:
+  HostileClients(const ConnectionPlan& plan, Findings& findings)
+      : plan_(plan), findings_(findings) {}
+
+  // Call four times per second. With `may_begin`, it may start an attack.
+  void step(FaultHost& host, const ChoiceStream& choices, uint64_t now_us, bool may_begin);
+  bool is_idle() const { return !attack_; }
+  // When hostile clients last had all of a node's connections or buffer memory; 0: never.
+  uint64_t last_exhaustion_us() const { return last_exhaustion_us_; }
+
+ private:
+  enum class Kind : uint8_t {
+    kGarbage,    // sends damaged requests
+    kHoard,      // sends most of many large requests
+    kStall,      // pipelines requests, and reads the responses much later
+    kFlood,      // opens too many connections
+    kIntrusion,  // sends requests without a valid login
+    kPatterns,   // subscribes to expensive patterns, and publishes many messages
+  };
+  struct Connection {
+    std::unique_ptr<ClientSocket> socket;
+    std::string input = {};
+  };
+  struct Attack {
+    Kind kind = Kind::kGarbage;
+    Protocol protocol = Protocol::kRedis;
+    SimNode* node = nullptr;
+    uint32_t start_id = 0;
+    uint32_t steps = 0;  // those in which the node was not paused or overloaded
+    std::list<Connection> connections = {};
+    bool was_over_budget = false;
+  };
+
+  void begin(SimNode& node, const ChoiceStream& choices);
+  void open(SimNode& node, const std::string& bytes, bool logs_in = true);
+  // Returns false when the attack is over.
+  bool advance(FaultHost& host, const ChoiceStream& choices);
+  bool await_idle_timeout();
+  bool await_echoes();
+  void check_memory();
+  void check_flood();
+  void check_intrusion();
+  void report(Property property, const std::string& text);
+
+  const ConnectionPlan plan_;
+  Findings& findings_;
+  std::optional<Attack> attack_;
+  uint64_t last_exhaustion_us_ = 0;
+};
+
+}  // namespace vordb::sim

@@ -1,0 +1,60 @@
+// Keeps a subscriber connected to each node, and checks pub/sub (P1 in docs/internals/scripts.md):
+// a subscriber that stays connected receives every acknowledged message once, and those of one
+// publisher in order. Subscribers sometimes stop reading for a while.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "sim/checkers/redis_model.h"
+#include "sim/world/fault_injector.h"
+
+namespace vordb::sim {
+
+// The commands with which a client of `node` logs in as admin; none without authentication.
+std::vector<RedisCommand> redis_login(const SimNode& node);
+
+class Subscribers {
+ public:
+  // The subscriber of machine m is client `first_client` + m.
+  // Without `has_failures`, only its own node may disconnect a subscriber, by stopping or leaving.
+  Subscribers(uint32_t first_client, bool has_failures)
+      : first_client_(first_client), has_failures_(has_failures) {}
+
+  // If `is_loading`, subscribers may connect and stall.
+  void step(FaultHost& host, Chooser& chooser, bool is_loading, Findings& findings);
+  // Returns the number of a new message that `client` publishes through `node`, and its command.
+  std::pair<uint64_t, RedisCommand> begin_publication(const SimNode& node, uint32_t client);
+  void on_acknowledged(FaultHost& host, uint64_t number);
+  // Call once the cluster has converged.
+  void check_at_end(FaultHost& host, Findings& findings);
+
+ private:
+  using Publisher = std::tuple<uint32_t, uint32_t, uint32_t>;  // its machine, process and client
+  struct Subscriber {
+    uint32_t start_id = 0;
+    std::unique_ptr<ClientSocket> socket = {};
+    std::string input = {};
+    uint64_t first_message = UINT64_MAX;  // the first one after its subscription was confirmed
+    bool is_reading = true;
+    std::map<Publisher, uint64_t> last_received = {};
+    std::set<uint64_t> missing = {};  // acknowledged, but not received
+  };
+
+  void subscribe(SimNode& node, const ChoiceStream& choices, Findings& findings);
+  void on_end(const SimNode& node, Findings& findings);
+  void on_data(uint32_t machine, std::string_view bytes, Findings& findings);
+  void on_message(uint32_t machine, uint64_t number, Findings& findings);
+
+  const uint32_t first_client_;
+  const bool has_failures_;
+  std::vector<Publisher> publications_ = {{}};  // by number, from 1
+  std::map<uint32_t, Subscriber> subscribers_;  // by machine
+};
+
+}  // namespace vordb::sim

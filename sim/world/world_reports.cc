@@ -1,0 +1,283 @@
+// The part of World that monitors the nodes through their HTTP port, as a load balancer and an
+// operator do, and compares the reports with the truth.
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "sim/machine/replica_reader.h"
+#include "sim/world/world.h"
+
+namespace vordb::sim {
+
+namespace {
+
+constexpr char kReadinessPath[] = "/readyz";
+constexpr char kLagReadinessPath[] = "/readyz?max_lag_seconds=1";
+constexpr char kHealthPath[] = "/admin/health";
+constexpr char kScrubPath[] = "/admin/scrub";
+constexpr uint32_t kPollPerMillion = 250'000;
+constexpr uint64_t kProgressEveryUs = 1'000'000;
+// A node reports a shorter lag as 0, both for the queue of a link and for its own replicas.
+constexpr uint64_t kUnreportedLagUs = 2'000'000;
+// A node stores its lag with this precision, for its next process.
+constexpr uint64_t kStoredLagPrecisionUs = 5'000'000;
+
+uint64_t minus_or_zero(uint64_t time_us, uint64_t duration_us) {
+  return time_us - std::min(time_us, duration_us);
+}
+
+}  // namespace
+
+void World::poll_reports() {
+  http_.collect();
+  poll_scrubs();
+  if (phase_ != Phase::kLoad && phase_ != Phase::kPermanentFaults && phase_ != Phase::kProbe)
+    return;
+  const ChoiceStream choices = chooser_.stream(StreamKind::kMonitor);
+  const std::vector<uint32_t> machines = machines_in_service();
+  const bool is_final = phase_ == Phase::kProbe;
+  if (!is_final && !is_single_node() && now_us_ >= next_progress_us_) {
+    next_progress_us_ = now_us_ + kProgressEveryUs;
+    for (const uint32_t index : machines)
+      machines_[index].progress[now_us_] = stored_clocks(node(index).disk());
+  }
+  for (const uint32_t index : machines) {
+    if (!is_final && (machines_[index].ready_us == 0 || node(index).is_stopping() ||
+                      choices.chance(Decision::kInjectFault, kPollPerMillion)))
+      probe_readiness(index, scenario_.workload.sites > 1 && machines_[index].ready_us != 0);
+  }
+  const uint32_t asked = machines[choices.below(Decision::kNode, machines.size())];
+  const bool is_awaited =
+      is_final ? safe_us_ < phase_since_us_ : obeys_health_ && !is_restart_safe();
+  if (!(is_awaited || (!is_final && choices.chance(Decision::kInjectFault, kPollPerMillion))) ||
+      !node(asked).is_up() || !sim_operator_->accepts_clients(asked) ||
+      http_.is_waiting_for(node(asked), kHealthPath))
+    return;
+  http_.get(machine(asked), kHealthPath,
+            [this, asked, sent_us = now_us_,
+             configuration = node(asked).shards()[0].configuration()](const HttpResult& result) {
+              if (result.status == 200) check_health(asked, sent_us, *configuration, result.body);
+            });
+}
+
+// ---- Readiness
+
+void World::probe_readiness(uint32_t index, bool limits_lag) {
+  const char* const path = limits_lag ? kLagReadinessPath : kReadinessPath;
+  if (!sim_operator_->accepts_clients(index) || http_.is_waiting_for(node(index), path)) return;
+  const bool was_stopping =
+      node(index).is_stopping() && machines_[index].stopping_since_us + 1'000 < now_us_;
+  http_.get(machine(index), path,
+            [this, index, was_stopping, sent_us = now_us_](const HttpResult& result) {
+              const bool is_lagging = result.body.find(R"("lagging")") != std::string::npos;
+              if (is_lagging) return check_lagging_node(index, sent_us);
+              machines_[index].ready_us = result.status == 200 ? sent_us : 0;
+              findings_.record_check(Property::kReadyServes, was_stopping);
+              if (result.status != 200 || !was_stopping) return;
+              findings_.record_violation(Property::kReadyServes,
+                                         machine_name(index) + " is ready while it shuts down");
+            });
+}
+
+// With three or more sites, a node may be unready only if it is behind two of them.
+void World::check_lagging_node(uint32_t index, uint64_t sent_us) {
+  const uint64_t since_us = minus_or_zero(sent_us, recovery_time_us(scenario_));
+  const uint32_t sites = scenario_.workload.sites;
+  if (sites < 3 || was_disturbed_since(phase_since_us_ + 1) || last_unsettled_us_ > phase_since_us_)
+    return;
+  uint32_t slow_links = 0;
+  for (uint32_t site = 0; site < sites; ++site)
+    slow_links +=
+        site != site_of(index) && links_->congested_until_us(site, site_of(index)) > since_us;
+  findings_.record_check(Property::kReadyServes, true);
+  if (slow_links >= 2) return;
+  findings_.record_violation(Property::kReadyServes,
+                             machine_name(index) + " is unready because of a single slow site");
+}
+
+void World::check_readiness(const Call& call, const ClientReply& reply, uint64_t sent_at_us) {
+  const uint64_t ready_us = machines_[call.node].ready_us;
+  if (reply.kind != ClientReply::Kind::kError || reply.error.code != ErrorCode::kNotReady ||
+      ready_us == 0 || ready_us + 1'000 > sent_at_us || node(call.node).is_stopping() ||
+      clock_steps() != 0 || last_unsettled_us_ + 250'000 >= ready_us ||
+      was_disturbed_since(ready_us))
+    return;
+  findings_.record_violation(Property::kReadyServes,
+                             absl::StrCat(machine_name(call.node), " is ready, but ", name_of(call),
+                                          " failed: ", reply.error.message));
+}
+
+// ---- Health
+
+// A restart is safe if the health check has said so since the last change.
+bool World::is_restart_safe() const {
+  return safe_us_ > std::max(last_unhealthy_us_, last_unsettled_us_);
+}
+
+// With failures, changes may overlap in any way. Without them, a change waits until all nodes are
+// ready. A restart also waits for the nodes that are leaving, and usually for the health check.
+bool World::allows_planned_change(FaultKind kind) const {
+  if (!has_only_planned_changes(scenario_)) return true;
+  const bool is_restart = !is_membership_fault(kind);
+  if (is_restart && obeys_health_ && (!is_restart_safe() || sim_operator_->has_jobs()))
+    return false;
+  return std::ranges::all_of(machines_in_service(), [&](uint32_t index) {
+    return machines_[index].ready_us != 0 && !node(index).is_stopping() &&
+           (!is_restart || is_serving_member(index));
+  });
+}
+
+// Returns a partition in which `target` lacks a write that `source` had accepted by `time_us`.
+std::optional<PlacementId> World::find_missing_write(uint32_t source, uint32_t target,
+                                                     uint64_t time_us) const {
+  const auto& progress = machines_[source].progress;
+  auto sample = progress.upper_bound(time_us);
+  if (sample == progress.begin() || (--sample)->first <= last_membership_change_us_ ||
+      !node(source).is_up() || !node(target).is_up())
+    return std::nullopt;
+  const auto at_source = stored_clocks(node(source).disk());
+  const auto at_target = stored_clocks(node(target).disk());
+  for (const auto& [placement, clock] : sample->second) {
+    if (!at_source.contains(placement) || !at_target.contains(placement)) continue;
+    for (const crdt::VnodeClock::Replica& replica : clock.replicas()) {
+      if (replica.id.node == node(source).shards()[0].node() &&
+          at_source.at(placement).covers(replica) && !at_target.at(placement).covers(replica))
+        return placement;
+    }
+  }
+  return std::nullopt;
+}
+
+void World::check_health(uint32_t asked, uint64_t sent_us, const Configuration& configuration,
+                         const std::string& body) {
+  const auto health = nlohmann::json::parse(body);
+  for (const auto& link : health["site_links"]) {
+    if (link["site"] == node(asked).options().site)
+      check_site_lag(asked, link["from_site"], sent_us, link["lag_ms"]);
+  }
+  if (!health["safe_to_restart"]) {
+    restart_obstacle_ = health["problems"][0]["message"];
+    return;
+  }
+  if (configuration.epoch != node(asked).shards()[0].configuration()->epoch ||
+      !owed().has_unique_members)
+    return;
+  findings_.record_check(Property::kHealthAccurate, !is_single_node());
+  if (const std::string reason = why_restart_unsafe(configuration, sent_us); !reason.empty()) {
+    findings_.record_violation(
+        Property::kHealthAccurate,
+        absl::StrCat(machine_name(asked), " declares a restart safe, but ", reason));
+  }
+  if (sent_us < safe_us_) return;
+  safe_us_ = sent_us;
+  safe_reported_us_ = now_us_;
+}
+
+// Considers only the conditions that have held since `since_us`.
+std::string World::why_restart_unsafe(const Configuration& configuration, uint64_t since_us) const {
+  if (std::ranges::any_of(configuration.partitions, &Partition::is_moving))
+    return "a partition is moving";
+  std::vector<uint32_t> members;
+  for (const Member& member : configuration.members) {
+    const auto index = parse_node_name(member.node_id, node_count());
+    if (index && member.status != MemberStatus::kRemoved) members.push_back(*index);
+  }
+  for (const uint32_t index : members) {
+    const Machine& machine = machines_[index];
+    if (!node(index).is_up() && machine.last_crash_us < since_us)
+      return machine_name(index) + " is down";
+    for (const uint32_t source : members) {
+      if (source != index && site_of(source) == site_of(index) && machine.last_boot_us < since_us &&
+          find_missing_write(source, index, machine.last_boot_us))
+        return absl::StrCat("n", index, " lacks a write of n", source, " from before its start");
+    }
+  }
+  return "";
+}
+
+void World::check_site_lag(uint32_t asked, const std::string& site, uint64_t sent_us,
+                           uint64_t lag_ms) {
+  const uint64_t tolerance_us = kUnreportedLagUs + round_trip_us(scenario_) +
+                                2'000 * scenario_.node.sync_interval_ms +
+                                (node(asked).boot_count() > 1 ? kStoredLagPrecisionUs : 0);
+  const uint64_t covered_us = minus_or_zero(sent_us, 1000 * lag_ms + tolerance_us);
+  // The writes of a failed member are not expected.
+  if (faults_->had_fault_since(minus_or_zero(covered_us, kProgressEveryUs)) ||
+      false_suspicion_us_ >= covered_us || clock_steps() != 0 || phase_ != Phase::kLoad)
+    return;
+  for (const uint32_t source : machines_in_service()) {
+    if (node(source).options().site != site ||
+        machines_[source].last_boot_us + kProgressEveryUs > covered_us)
+      continue;
+    findings_.record_check(Property::kLagBoundsTruth, lag_ms != 0);
+    if (const auto placement = find_missing_write(source, asked, covered_us)) {
+      findings_.record_violation(
+          Property::kLagBoundsTruth,
+          absl::StrCat("n", asked, " reports a lag of ", lag_ms, " ms behind site ", site,
+                       ", but lacks a write that n", source, " accepted in partition ",
+                       placement->partition, " more than ", (sent_us - covered_us) / 1000,
+                       " ms ago"));
+    }
+  }
+}
+
+// Whether the recovered cluster has a lasting problem, so that no restart is safe.
+bool World::has_lasting_problem() const {
+  if (!owed().has_unique_members || !unresolved_keys_.empty()) return true;
+  const Configuration& configuration = *serving_nodes()[0]->shards()[0].configuration();
+  return std::ranges::any_of(configuration.buckets, [&](const auto& row) {
+    const BucketConfig& bucket = row.second.config;
+    return std::max(bucket.read_quorum, bucket.write_quorum) > serving_nodes().size();
+  });
+}
+
+// ---- Scrubs
+
+// A scrub that begins after a record was damaged must repair it, or leave its partition unverified.
+void World::poll_scrubs() {
+  std::erase_if(damaged_records_,
+                [&](const DamagedRecord& damage) { return !is_still_damaged(damage); });
+  for (const DamagedRecord& damage : damaged_records_) {
+    if (http_.is_waiting_for(node(damage.machine), kScrubPath)) continue;
+    http_.get(machine(damage.machine), kScrubPath,
+              [this, index = damage.machine, sent_us = now_us_](const HttpResult& result) {
+                if (result.status == 200) check_scrub_status(index, sent_us, result.body);
+              });
+  }
+}
+
+bool World::is_still_damaged(const DamagedRecord& damage) const {
+  const auto value_at = [&](uint32_t index) {
+    const auto& records = node(index).disk().records().family(damage.family);
+    const auto found = records.find(damage.key);
+    return found == records.end() ? "" : (*found)->value;
+  };
+  return last_membership_change_us_ < damage.time_us && value_at(damage.machine) == damage.value &&
+         value_at(damage.witness) == damage.witness_value;
+}
+
+void World::check_scrub_status(uint32_t index, uint64_t sent_us, const std::string& body) {
+  const auto status = nlohmann::json::parse(body);
+  for (DamagedRecord& damage : damaged_records_) {
+    if (damage.machine != index || sent_us <= damage.time_us || !is_still_damaged(damage)) continue;
+    for (const auto& report : status["partitions"]) {
+      if (report["partition"] != damage.placement.partition ||
+          report["replication_n"] != damage.placement.n)
+        continue;
+      const uint64_t verified_ms =
+          report["verified_ms"].is_null() ? 0 : report["verified_ms"].get<uint64_t>();
+      if (!damage.verified_ms && !report["running"]) damage.verified_ms = verified_ms;
+      findings_.record_check(Property::kScrubAccurate, damage.verified_ms.has_value());
+      if (verified_ms <= damage.verified_ms.value_or(UINT64_MAX)) continue;
+      findings_.record_violation(
+          Property::kScrubAccurate,
+          absl::StrCat("n", index, " has verified partition ", damage.placement.partition,
+                       ", but its record ", absl::CEscape(damage.key), " differs from that of n",
+                       damage.witness));
+    }
+  }
+}
+
+}  // namespace vordb::sim
