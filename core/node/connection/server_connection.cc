@@ -290,7 +290,8 @@ void ServerConnection::check_timeouts(uint64_t now_us) {
   // A connection that only waits for its requests would not notice that the client is gone.
   if (!is_reading_ && !is_writing_ && has_in_flight() && socket_->is_reset())
     is_disconnected_ = true;
-  if (!is_writing_ && (has_in_flight() || check_request_timeout(now_us))) return;
+  // A response that has yet to be written may follow a wait that was longer than the timeout.
+  if (!is_writing_ && (has_in_flight() || !out_.empty() || check_request_timeout(now_us))) return;
   if (has_expired(last_active_us_, shared_->limits.idle_timeout_ms, now_us)) close();
 }
 
