@@ -40,7 +40,7 @@ include(cmake/version.cmake)
 vordb_proto_library()
 vordb_version_library()
 
-vordb_library(vordb_core core EXCLUDE "/testing/|^core/node/" PRECOMPILE ${VORDB_CORE_HEADERS}
+vordb_library(vordb_core core EXCLUDE "/testing/|^core/(node|tool)/" PRECOMPILE ${VORDB_CORE_HEADERS}
   PUBLIC vordb_proto xxhash::xxhash sodium::sodium lua_bitop::lua_bitop lua::lua OpenSSL::Crypto
          nlohmann_json::nlohmann_json
          absl::btree absl::fixed_array absl::flat_hash_map absl::flat_hash_set absl::hash
@@ -51,6 +51,8 @@ vordb_library(vordb_node core/node
   UNOPTIMIZED admin/ http/.*_admin metrics/stat_metrics runtime/shutdown
   PUBLIC vordb_core Boost::headers fmt::fmt zstd::zstd Threads::Threads)
 vordb_embed(vordb_node vordb::static_files core/node/console/console.* docs/reference/openapi.yaml)
+vordb_library(vordb_tool core/tool UNOPTIMIZED dump.cc jobs load
+  PUBLIC vordb_core fmt::fmt hiredis::hiredis)
 vordb_library(vordb_io io EXCLUDE "/testing/" PRECOMPILE ${VORDB_IO_HEADERS}
   UNOPTIMIZED access/secret_file metrics/metrics_ net/certificate node/runtime
               node/security_file_loader rocks/data_dir rocks/rocks_options
@@ -59,8 +61,8 @@ vordb_library(vordb_server_common server/common UNOPTIMIZED .*
   PUBLIC vordb_core vordb_version CLI11::CLI11)
 vordb_library(vordb_server server EXCLUDE "^server/(bench|common)/"
   PRECOMPILE ${VORDB_SERVER_HEADERS}
-  UNOPTIMIZED cli/cli cli/load_target cli/staged_file cli/text_table cli/transfer_progress node/
-  PUBLIC vordb_server_common vordb_io tomlplusplus::tomlplusplus hiredis::hiredis)
+  UNOPTIMIZED cli/cli cli/staged_file cli/text_table node/
+  PUBLIC vordb_server_common vordb_io vordb_tool tomlplusplus::tomlplusplus)
 vordb_library(vordb_bench server/bench PRECOMPILE ${VORDB_SERVER_HEADERS}
   UNOPTIMIZED bench_nodes bench_report bench_runs bench_ycsb local_cluster
   PUBLIC vordb_server)
@@ -78,7 +80,7 @@ if(VORDB_SIMULATOR)
                 flight/call_collector flight/flight_timeline flight/key_filter replay/blame
                 replay/debugger replay/golden replay/shrink.cc replay/signature replay/timeline
                 report/ scenario/
-    PUBLIC vordb_core_testing vordb_node nlohmann_json::nlohmann_json xxhash::xxhash zstd::zstd
+    PUBLIC vordb_core_testing vordb_node vordb_tool
            SQLite::SQLite3 absl::time)
   vordb_embed(vordb_sim vordb::sim::page_files sim/report/*.html sim/report/*.css sim/report/*.js)
   vordb_embed(vordb_sim vordb::sim::schema_files scenarios/schema.json)
@@ -101,7 +103,7 @@ if(BUILD_TESTING)
   vordb_fuzzer()
   vordb_disk_fault_library()
 
-  vordb_tests(core PRIVATE vordb_core_testing vordb_node)
+  vordb_tests(core PRIVATE vordb_core_testing vordb_node vordb_tool)
   vordb_tests(io PRIVATE vordb_io)
   vordb_tests(sim PRIVATE vordb_sim_cli vordb_allocator)
   vordb_tests(server PRIVATE vordb_bench vordb_sim_cli
@@ -117,7 +119,7 @@ if(BUILD_TESTING)
   vordb_system_test(redis_limits_test)
   vordb_system_test(redis_compatibility_test)
 
-  vordb_check_headers(core vordb_core_testing vordb_node)
+  vordb_check_headers(core vordb_core_testing vordb_node vordb_tool)
   vordb_check_headers(io vordb_io)
   vordb_check_headers(sim vordb_sim_cli)
   vordb_check_headers(server vordb_bench vordb_sim_cli)

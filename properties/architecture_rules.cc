@@ -142,8 +142,10 @@ bool is_allowed_in_node(const SourceFile& file, const std::string& included) {
 // The directories that `file` must not include from. See also cmake/targets.cmake.
 std::vector<std::string> forbidden_directories(const SourceFile& file) {
   if (is_under(file, "proto")) return {"core/", "io/", "sim/", "server/", "properties/"};
-  if (is_under(file, "core/node")) return {"io/", "sim/", "server/", "properties/"};
-  if (is_under(file, "core")) return {"core/node/", "io/", "sim/", "server/", "properties/"};
+  if (is_under(file, "core/node")) return {"core/tool/", "io/", "sim/", "server/", "properties/"};
+  if (is_under(file, "core/tool")) return {"core/node/", "io/", "sim/", "server/", "properties/"};
+  if (is_under(file, "core"))
+    return {"core/node/", "core/tool/", "io/", "sim/", "server/", "properties/"};
   // An adapter has no use for the rules of the cluster, the protocols or the health checks.
   if (is_under(file, "io") && !is_test(file) && !is_under(file, "io/testing"))
     return {"core/cluster/consensus/",
@@ -210,6 +212,8 @@ Violations include_violations(const SourceFile& file) {
       if (included == "openssl/sha.h") continue;  // pure functions
       // It maps memory at an address that makes Lua deterministic.
       if (included == "sys/mman.h" && file.path == "core/types/redis/script/arena.cc") continue;
+      // Its thread runs only while the simulation waits for it.
+      if (file.path == "sim/machine/coroutine.cc") continue;
       if (may_use_files(file) && (rule == "fstream" || rule == "filesystem")) continue;
       violations.push_back(format_violation(file, i, "breaks determinism: " + included));
     }
@@ -224,16 +228,17 @@ namespace {
 
 // Abseil's hash containers are seeded by the load address, so their iteration order differs between
 // runs. These files may use them because they only look up keys and never iterate.
-const std::vector<std::string> kLookupOnlyFiles = {"core/vnode/state/key_cache.h",
-                                                   "core/schema/constraint_rules.h",
-                                                   "core/coordinator/state/lock_table.h"};
+const std::vector<std::string> kLookupOnlyFiles = {
+    "core/vnode/state/key_cache.h", "core/schema/constraint_rules.h",
+    "core/coordinator/state/lock_table.h", "core/tool/dump_file.h"};
 
 std::string ban_reason(const std::string& path, const std::string& name) {
   constexpr std::array kBanned = {
       "rand",        "srand",       "std::rand",     "std::srand", "std::hash",
       "std::async",  "std::thread", "random_device", "absl::Hash", "std::random_device",
       "absl::HashOf"};
-  if (std::find(kBanned.begin(), kBanned.end(), name) != kBanned.end()) {
+  if (std::find(kBanned.begin(), kBanned.end(), name) != kBanned.end() &&
+      !(name == "std::thread" && path == "sim/machine/coroutine.cc")) {
     return name + " differs between standard libraries or between runs";
   }
   if (name.ends_with("_distribution") && name.starts_with("std::")) {

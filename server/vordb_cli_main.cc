@@ -36,7 +36,7 @@ int main(int argc, char** argv) {
   std::cout.flush();
   if (!std::cout) {
     std::cerr << "vordb-cli: cannot write to standard output\n";
-    return vordb::server::kCliUnknown;
+    return vordb::kCliUnknown;
   }
   return status;
 }

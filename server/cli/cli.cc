@@ -10,10 +10,10 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "core/tool/command_error.h"
 #include "io/tcp/frame_client.h"
 #include "proto/client.pb.h"
 #include "server/cli/cli_json.h"
-#include "server/cli/command_error.h"
 #include "server/cli/text_table.h"
 #include "server/common/decimal_options.h"
 #include "server/common/help_formatter.h"

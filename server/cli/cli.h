@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/tool/tool_env.h"
 #include "io/net/client_stream.h"
 
 namespace CLI {  // NOLINT(readability-identifier-naming): declared by CLI11
@@ -23,22 +24,6 @@ class Response;
 
 namespace vordb::server {
 
-// Exit statuses, documented in docs/reference/cli.md.
-enum CliExit : int {
-  kCliOk = 0,
-  kCliNotFound = 1,     // not found, or `contains` is false
-  kCliDumpError = 1,    // dump and load: the dump is invalid, or a file cannot be written
-  kCliWarning = 1,      // check: the cluster needs attention
-  kCliUsage = 2,        // invalid arguments
-  kCliRejected = 3,     // rejected by the node: nothing was applied
-  kCliUnknown = 4,      // unknown outcome: it may have been applied, or may still be
-  kCliUnreachable = 5,  // connection failed: nothing was sent
-  kCliCritical = 6,     // check: requests or replication are failing
-  kCliIncomplete = 7,   // the command took effect, but its result is incomplete
-};
-
-// The timeout for cluster configuration changes, to which a node responds within 40 s.
-inline constexpr int kChangeTimeoutMs = 45000;
 // The timeout for commands that wait for a transfer of data. The node ends one that cannot proceed.
 inline constexpr int kTransferTimeoutMs = INT32_MAX;
 
@@ -94,11 +79,6 @@ void declare_dump_command(CLI::App& app, Cli& cli);
 void declare_load_command(CLI::App& app, Cli& cli);
 void declare_import_redis_command(CLI::App& app, Cli& cli);
 
-// The options that dump, load and import-redis share.
-struct TransferOptions {
-  bool quiet = false;
-  int retry_seconds = 60;
-};
 void declare_transfer_options(CLI::App& command, TransferOptions& options);
 
 // Prints an error to stderr or, with --json, as one object to stdout. `outcome` is "rejected",

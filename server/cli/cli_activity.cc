@@ -4,27 +4,22 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "absl/strings/escaping.h"
+#include "core/tool/command_error.h"
+#include "core/tool/jobs.h"
 #include "server/cli/cli.h"
 #include "server/cli/cli_json.h"
-#include "server/cli/command_error.h"
+#include "server/cli/cli_tool_env.h"
 #include "server/cli/text_table.h"
 #include "server/common/printable.h"
 
 namespace vordb::server {
 namespace {
-
-constexpr auto kJobPollInterval = std::chrono::milliseconds(200);
-// The wait for other nodes to repair their copies ends after this long without progress. A
-// partition is reported as running while such a node compares its ranges.
-constexpr auto kRepairStallTimeout = std::chrono::seconds(60);
 
 std::string plain_text(const Json& value) {
   if (value.is_array())
@@ -88,25 +83,6 @@ int print_result(Cli& cli, const Json& response, const std::function<void()>& pr
     print_text();
   }
   return report_gaps(cli, response);
-}
-
-// Polls `target` until `progress` returns an empty text, and shows the other texts on a terminal.
-Json await_job(Cli& cli, const char* target,
-               const std::function<std::string(const Json&)>& progress) {
-  for (;; std::this_thread::sleep_for(kJobPollInterval)) {
-    Json json;
-    std::string no_response;
-    const int status = cli_http_call(cli, "GET", target, "", cli.timeout_ms, &json, &no_response);
-    if (!no_response.empty()) {
-      throw CommandError(kCliUnknown, "NO_ANSWER",
-                         "the job has started, but the node no longer responds: " + no_response,
-                         "Repeat the command when the node is available.");
-    }
-    exit_on_failure(status);
-    const std::string text = progress(json);
-    if (cli.err_is_terminal) cli.err << fmt::format("\r{:<60}\r", text) << std::flush;
-    if (text.empty()) return json;
-  }
 }
 
 struct ActivityOptions {
@@ -182,7 +158,8 @@ int show_hot_keys(Cli& cli, const ActivityOptions& options) {
 
 int show_largest_keys(Cli& cli, const ActivityOptions& options) {
   send_command(cli, "/admin/find-largest-keys");
-  const Json found = await_job(cli, "/admin/largest-keys", [](const Json& json) {
+  CliToolEnv env(cli);
+  const Json found = await_job(env, "/admin/largest-keys", [](const Json& json) {
     return json.at("running").get<bool>()
                ? fmt::format("searching: {:.0f}%", 100 * json.at("progress").get<double>())
                : "";
@@ -233,7 +210,8 @@ int drain_node(Cli& cli, const ActivityOptions& options) {
 int compact_node(Cli& cli, const ActivityOptions& options) {
   const Json started = send_command(cli, "/admin/compact");
   if (options.no_wait) return print_ok(cli, started);
-  const Json result = await_job(cli, "/admin/compaction", [](const Json& json) {
+  CliToolEnv env(cli);
+  const Json result = await_job(env, "/admin/compaction", [](const Json& json) {
     return json.at("running").get<bool>()
                ? fmt::format("compacted {} of {} column families",
                              json.at("compacted_families").dump(), json.at("families").dump())
@@ -249,11 +227,6 @@ int compact_node(Cli& cli, const ActivityOptions& options) {
     cli.out << fmt::format("compacted {} into {}\n", size_text(result.at("bytes_before")),
                            size_text(result.at("bytes_after")));
   });
-}
-
-size_t count_rows(const Json& rows, const char* field, const Json& value) {
-  return size_t(std::count_if(rows.begin(), rows.end(),
-                              [&](const Json& row) { return row.at(field) == value; }));
 }
 
 // Counts only the verifications from `since_ms` on.
@@ -302,34 +275,15 @@ int show_scrub(Cli& cli, const ActivityOptions& options) {
 }
 
 int start_scrub(Cli& cli, const ActivityOptions& options) {
-  Json body = Json::object();
-  if (!options.trusted_node.empty()) {
-    require_confirmation(
-        cli, options.yes,
-        fmt::format("Every copy that differs from that of {} will be overwritten or deleted.",
-                    options.trusted_node));
-    body = {{"trust", options.trusted_node}, {"accept_loss", true}};
-  }
-  const Json start_ms = query(cli, "/admin/scrub").at("time_ms");
-  const Json started = send_command(cli, "/admin/full-sync", body);
-  if (options.no_wait) return print_ok(cli, started);
-  auto repair_deadline = std::chrono::steady_clock::now() + kRepairStallTimeout;
-  const Json scrub = await_job(cli, "/admin/scrub", [&](const Json& json) -> std::string {
-    const auto now = std::chrono::steady_clock::now();
-    if (const size_t running = count_rows(json.at("partitions"), "running", true); running != 0) {
-      repair_deadline = now + kRepairStallTimeout;
-      return fmt::format("{} partitions remaining", running);
-    }
-    return now < repair_deadline && count_rows(json.at("differences"), "state", "repairing") != 0
-               ? "waiting for other nodes to repair their copies"
-               : "";
-  });
-  print_result(cli, scrub, [&] { print_scrub(cli, scrub, false, start_ms); });
-  const Json& partitions = scrub.at("partitions");
-  const auto unverified = std::count_if(partitions.begin(), partitions.end(), [&](const Json& row) {
-    return row.at("verified_ms").is_null() || row.at("verified_ms") < start_ms;
-  });
-  if (unverified == 0) return kCliOk;
+  CliToolEnv env(cli);
+  env.require_confirmation(
+      options.yes || options.trusted_node.empty(),
+      fmt::format("Every copy that differs from that of {} will be overwritten or deleted.",
+                  options.trusted_node));
+  const ScrubResult scrub = run_scrub(env, options.trusted_node, !options.no_wait);
+  if (options.no_wait) return print_ok(cli, scrub.status);
+  print_result(cli, scrub.status, [&] { print_scrub(cli, scrub.status, false, scrub.start_ms); });
+  if (scrub.unverified_partitions == 0) return kCliOk;
   const Json members = query(cli, "/admin/members");
   for (const Json& member : members.at("members")) {
     if (!member.value("connected", true)) {
@@ -340,7 +294,7 @@ int start_scrub(Cli& cli, const ActivityOptions& options) {
   cli.err << fmt::format(
       "warning: this scrub has not verified {} partitions, because they differ, are moving, or "
       "have a replica that is unreachable or lags\n",
-      unverified);
+      scrub.unverified_partitions);
   return kCliIncomplete;
 }
 

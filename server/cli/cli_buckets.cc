@@ -262,17 +262,6 @@ void declare_create(CLI::App& bucket, Cli& cli) {
 
 }  // namespace
 
-Json bucket_json(const pb::BucketConfig& config) {
-  Json json;
-  set_bytes(json, "name", config.name());
-  json["type"] = config.type();
-  json["ttl_seconds"] = config.ttl_seconds();
-  json["replication_n"] = config.replication_n();
-  json["write_quorum"] = config.write_quorum();
-  json["read_quorum"] = config.read_quorum();
-  return json;
-}
-
 void declare_bucket_commands(CLI::App& app, Cli& cli) {
   CLI::App* command = app.add_subcommand("ping", "Check that the node responds");
   command->callback([&cli] { cli.action = [&cli] { return ping(cli); }; });

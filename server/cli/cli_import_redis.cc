@@ -12,15 +12,16 @@
 
 #include "absl/strings/escaping.h"
 #include "core/api/redis_database.h"
+#include "core/tool/command_error.h"
+#include "core/tool/dump_file.h"
+#include "core/tool/load_target.h"
+#include "core/tool/record_loader.h"
+#include "core/tool/redis_records.h"
 #include "core/types/redis/data/key_layout.h"
 #include "io/access/secret_file.h"
 #include "io/node/system_clock.h"
 #include "server/cli/cli_json.h"
-#include "server/cli/command_error.h"
-#include "server/cli/dump_file.h"
-#include "server/cli/load_target.h"
-#include "server/cli/record_loader.h"
-#include "server/cli/redis_records.h"
+#include "server/cli/cli_tool_env.h"
 #include "server/cli/redis_source.h"
 #include "server/common/parse_arguments.h"
 
@@ -87,9 +88,9 @@ class RedisImporter {
   RedisImporter(Cli& cli, const ImportArguments& arguments, const RedisUrl& url)
       : cli_(cli),
         arguments_(arguments),
-        client_(cli, arguments.retry_seconds),
-        progress_(cli, arguments.quiet),
-        target_(cli, client_, progress_, arguments),
+        env_(cli, arguments.quiet),
+        client_(env_, arguments.retry_seconds),
+        target_(client_, arguments),
         source_(url, arguments.ca_file, cli.timeout_ms) {}
 
   int copy_keys() {
@@ -126,9 +127,9 @@ class RedisImporter {
     source_keys_ = uint64_t(source_.call({"DBSIZE"})->integer);
     source_.call({"SCAN", "0", "COUNT", "1"});
     if (source_.is_one_of_several_shards())
-      progress_.warn("the source is a node of a Redis Cluster; only its own keys are imported");
+      env_.warn("the source is a node of a Redis Cluster; only its own keys are imported");
     if (source_.do_reads_affect_eviction())
-      progress_.warn(
+      env_.warn(
           "the source lacks CLIENT NO-TOUCH (Redis 7.2), so the import counts as a use of every "
           "key and changes which keys it evicts first; import from a replica to avoid this");
     if (arguments_.replace) check_source_for_replacement();
@@ -344,8 +345,8 @@ class RedisImporter {
       return;
     last_key_with_field_ttls_ = key;
     if (++keys_with_field_ttls_ <= kMaxReportedKeys)
-      progress_.warn(fmt::format(
-          "the hash {} has fields with a TTL, which will not expire in VorDB", quoted_key(key)));
+      env_.warn(fmt::format("the hash {} has fields with a TTL, which will not expire in VorDB",
+                            quoted_key(key)));
   }
 
   static std::string quoted_key(const std::string& key) {
@@ -371,8 +372,9 @@ class RedisImporter {
     UnverifiedCounters none;
     load_records(client_, BucketType::kRedis, std::exchange(batch_, {}), none);
     batch_bytes_ = 0;
-    const double fraction = double(imported_keys_ + skipped_keys_) / double(source_keys_ + 1);
-    progress_.advance(arguments_.into, std::exchange(batch_items_, 0), std::min(fraction, 1.0));
+    const uint64_t done = (imported_keys_ + skipped_keys_) * 1'000'000 / (source_keys_ + 1);
+    env_.advance(arguments_.into, std::exchange(batch_items_, 0),
+                 std::min<uint64_t>(done, 1'000'000));
   }
 
   void skip_key(const std::string& key, const std::string& reason) {
@@ -382,7 +384,7 @@ class RedisImporter {
     }
     ++skipped_by_reason_[reason];
     if (++skipped_keys_ <= kMaxReportedKeys)
-      progress_.warn(fmt::format("skipped the key {}, which {}", quoted_key(key), reason));
+      env_.warn(fmt::format("skipped the key {}, which {}", quoted_key(key), reason));
     if (key != last_taken_key_) return;
     // Remove the members that were copied before the problem was found.
     write_batch();
@@ -402,20 +404,19 @@ class RedisImporter {
                         {"keys_with_field_ttls", keys_with_field_ttls_}});
     } else {
       for (const auto& [reason, count] : skipped_by_reason_)
-        progress_.warn(fmt::format("skipped keys: {} (the key {})", count, reason));
+        env_.warn(fmt::format("skipped keys: {} (the key {})", count, reason));
       if (keys_with_field_ttls_ > 0)
-        progress_.warn(fmt::format("hashes that lost TTLs of fields: {}", keys_with_field_ttls_));
-      progress_.inform(fmt::format("imported {} keys into {} in {:.1f} s; skipped {}",
-                                   imported_keys_, arguments_.into, progress_.elapsed_seconds(),
-                                   skipped_keys_));
+        env_.warn(fmt::format("hashes that lost TTLs of fields: {}", keys_with_field_ttls_));
+      env_.inform(fmt::format("imported {} keys into {} in {:.1f} s; skipped {}", imported_keys_,
+                              arguments_.into, env_.elapsed_seconds(), skipped_keys_));
     }
     return is_complete ? kCliOk : kCliIncomplete;
   }
 
   Cli& cli_;
   const ImportArguments& arguments_;
+  CliToolEnv env_;
   BulkClient client_;
-  TransferProgress progress_;
   LoadTarget target_;
   RedisSource source_;
   bool is_dry_run_ = false;  // keys are read, but neither written nor reported

@@ -4,23 +4,10 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "absl/strings/escaping.h"
-#include "core/base/utf8.h"
-#include "proto/client.pb.h"
+#include "core/tool/tool_json.h"
 #include "server/cli/cli.h"
 
 namespace vordb::server {
-
-using Json = nlohmann::ordered_json;
-
-// Sets json[name], or json[name + "_base64"] if `bytes` is not valid UTF-8.
-inline void set_bytes(Json& json, const std::string& name, const std::string& bytes) {
-  if (is_utf8(bytes)) {
-    json[name] = bytes;
-  } else {
-    json[name + "_base64"] = absl::Base64Escape(bytes);
-  }
-}
 
 // Sets json["context"] to the base64 form of a nonempty causal context.
 inline void set_context(Json& json, const std::string& context) {
@@ -33,8 +20,6 @@ inline int print_json(Cli& cli, const Json& json) {
           << '\n';
   return kCliOk;
 }
-
-Json bucket_json(const pb::BucketConfig& config);
 
 // Formats a number of bytes, such as "1.5 MiB"; "-" for null.
 std::string size_text(const Json& bytes);

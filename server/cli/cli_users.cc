@@ -7,10 +7,11 @@
 #include <ostream>
 
 #include "absl/strings/escaping.h"
+#include "core/tool/command_error.h"
 #include "io/access/secret_file.h"
 #include "server/cli/cli.h"
 #include "server/cli/cli_json.h"
-#include "server/cli/command_error.h"
+#include "server/cli/cli_tool_env.h"
 #include "server/cli/text_table.h"
 #include "server/common/parse_arguments.h"
 #include "server/common/printable.h"
@@ -88,7 +89,8 @@ std::string describe_loss(Cli& cli, const std::string& name, bool is_deletion) {
 int change_user(Cli& cli, const std::string& verb, const UserArguments& arguments) {
   const bool is_irreversible = verb == "delete" || arguments.finish;
   if (is_irreversible && !arguments.yes)
-    require_confirmation(cli, false, describe_loss(cli, arguments.name, verb == "delete"));
+    CliToolEnv(cli).require_confirmation(false,
+                                         describe_loss(cli, arguments.name, verb == "delete"));
   Json body = {{"name", arguments.name}};
   if (!arguments.grants.empty()) body["grants"] = arguments.grants;
   std::string generated;

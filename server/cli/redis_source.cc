@@ -10,8 +10,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "core/base/host_port.h"
+#include "core/tool/command_error.h"
 #include "core/types/redis/commands/program.h"
-#include "server/cli/command_error.h"
 
 namespace vordb::server {
 namespace {

@@ -14,8 +14,8 @@
 #include <string_view>
 #include <vector>
 
+#include "core/tool/redis_records.h"
 #include "io/net/client_stream.h"
-#include "server/cli/redis_records.h"
 
 namespace vordb::server {
 

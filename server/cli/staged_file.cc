@@ -11,8 +11,8 @@
 #include <system_error>
 #include <utility>
 
+#include "core/tool/command_error.h"
 #include "server/cli/cli.h"
-#include "server/cli/command_error.h"
 
 namespace vordb::server {
 

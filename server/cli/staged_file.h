@@ -1,6 +1,4 @@
-// A file that is written under the name PATH.partial and then renamed, so that PATH is always
-// complete and an earlier file survives a failure. Only its owner can read it. All functions throw
-// CommandError on failure.
+// The StagedOutput of vordb-cli. Only its owner can read it.
 #pragma once
 
 #include <cstdint>
@@ -8,9 +6,11 @@
 #include <streambuf>
 #include <string>
 
+#include "core/tool/tool_env.h"
+
 namespace vordb::server {
 
-class StagedFile : private std::streambuf {
+class StagedFile final : public StagedOutput, private std::streambuf {
  public:
   // Creates PATH.partial, in place of any existing one, whose owner and mode could expose the data.
   // With `resume`, opens the existing one instead, which must belong to this user. Fails if another
@@ -20,14 +20,9 @@ class StagedFile : private std::streambuf {
   StagedFile(const StagedFile&) = delete;
   StagedFile& operator=(const StagedFile&) = delete;
 
-  static std::string partial_path(const std::string& path) { return path + ".partial"; }
-
-  // Discards everything after the first `bytes`, and returns a stream that appends.
-  std::ostream& write_from(uint64_t bytes);
-  // Syncs PATH.partial.
-  void sync_file();
-  // Syncs the file and renames it to PATH, durably.
-  void commit();
+  std::ostream& write_from(uint64_t bytes) override;
+  void sync_file() override;
+  void commit() override;
 
  private:
   // The stream writes to the descriptor, since the path may come to name another file.

@@ -8,11 +8,10 @@
 #include <vector>
 
 #include "core/api/users.h"
-#include "server/cli/bulk_client.h"
-#include "server/cli/command_error.h"
-#include "server/cli/transfer_progress.h"
+#include "core/tool/bulk_client.h"
+#include "core/tool/command_error.h"
 
-namespace vordb::server {
+namespace vordb {
 
 struct LoadOptions {
   bool replace = false;         // existing keys and users may be deleted
@@ -36,7 +35,7 @@ struct BucketLoad {
 
 class LoadTarget {
  public:
-  LoadTarget(Cli& cli, BulkClient& client, TransferProgress& progress, const LoadOptions& options);
+  LoadTarget(BulkClient& client, const LoadOptions& options);
 
   // Checks that all of the buckets can be loaded, without changing the cluster. `remedy` is the
   // hint for conflicts with existing buckets and with the cluster's size.
@@ -78,13 +77,12 @@ class LoadTarget {
   void recreate_bucket(const pb::BucketConfig& bucket);
   void change_user(const char* verb, const pb::DumpUser& user, int secret_index);
 
-  Cli& cli_;
+  ToolEnv& env_;
   BulkClient& client_;
-  TransferProgress& progress_;
   LoadOptions options_;
   std::map<std::string, pb::BucketConfig> existing_;
   std::map<std::string, int64_t> extended_ttls_;  // in seconds, for the buckets to be created
   std::vector<std::string> deletions_;            // that have begun, such as "the user shop"
 };
 
-}  // namespace vordb::server
+}  // namespace vordb

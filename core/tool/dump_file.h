@@ -19,7 +19,7 @@
 #include "core/api/operations.h"
 #include "proto/dump.pb.h"
 
-namespace vordb::server {
+namespace vordb {
 
 enum class DumpFormat : uint8_t { kBinary, kJsonLines };
 
@@ -117,4 +117,4 @@ class DumpReader {
   absl::flat_hash_set<std::pair<uint64_t, uint64_t>> keys_;  // hashes of bucket, key and type
 };
 
-}  // namespace vordb::server
+}  // namespace vordb

@@ -12,7 +12,7 @@
 
 #include "proto/dump.pb.h"
 
-namespace vordb::server {
+namespace vordb {
 
 struct FreeRedisObject {
   void operator()(redisReply* reply) const { freeReplyObject(reply); }
@@ -113,4 +113,4 @@ pb::Request redis_request(const std::string& bucket, const RedisCall& call);
 pb::Request redis_request(const std::string& bucket, const std::string& key,
                           std::initializer_list<std::string_view> command);
 
-}  // namespace vordb::server
+}  // namespace vordb

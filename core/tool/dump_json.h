@@ -6,7 +6,7 @@
 #include "absl/status/statusor.h"
 #include "proto/dump.pb.h"
 
-namespace vordb::server {
+namespace vordb {
 
 // Returns one line for a header or trailer, and one per record for a data frame.
 std::string to_json_lines(const pb::DumpFrame& frame);
@@ -15,4 +15,4 @@ std::string to_json_lines(const pb::DumpFrame& frame);
 // JSON, an unknown field, or a field of the wrong type.
 absl::StatusOr<pb::DumpFrame> from_json_line(const std::string& line);
 
-}  // namespace vordb::server
+}  // namespace vordb

@@ -1,4 +1,4 @@
-#include "server/cli/dump_file.h"
+#include "core/tool/dump_file.h"
 
 #include <doctest/doctest.h>
 
@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "server/cli/command_error.h"
+#include "core/tool/command_error.h"
 
-namespace vordb::server::dump_file_test {
+namespace vordb::dump_file_test {
 namespace {
 
 pb::DumpRecord record(const std::string& key) {
@@ -116,4 +116,4 @@ TEST_CASE("dump file: JSON Lines need no header, and an invalid line is reported
   }
 }
 
-}  // namespace vordb::server::dump_file_test
+}  // namespace vordb::dump_file_test

@@ -1,22 +1,19 @@
-#include "server/cli/record_loader.h"
+#include "core/tool/record_loader.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <chrono>
 #include <limits>
 #include <optional>
 #include <set>
-#include <thread>
 #include <utility>
 
 #include "absl/numeric/int128.h"
-#include "io/node/system_clock.h"
-#include "server/cli/command_error.h"
-#include "server/cli/dump_file.h"
-#include "server/cli/redis_records.h"
+#include "core/tool/command_error.h"
+#include "core/tool/dump_file.h"
+#include "core/tool/redis_records.h"
 
-namespace vordb::server {
+namespace vordb {
 namespace {
 
 template <typename Body>
@@ -140,8 +137,15 @@ void require_sole_writer(BulkClient& client, const pb::DumpData& data,
 
 }  // namespace
 
-bool has_expired(const pb::DumpRecord& record) {
-  return record.expires_at() != 0 && record.expires_at() <= io::SystemClock().wall_ms();
+size_t erase_expired(pb::DumpData& data, uint64_t now_ms) {
+  auto& records = *data.mutable_records();
+  const auto end =
+      std::remove_if(records.begin(), records.end(), [&](const pb::DumpRecord& record) {
+        return record.expires_at() != 0 && record.expires_at() <= now_ms;
+      });
+  const auto count = size_t(records.end() - end);
+  records.erase(end, records.end());
+  return count;
 }
 
 size_t counter_count(const UnverifiedCounters& unverified) {
@@ -186,31 +190,30 @@ void load_records(BulkClient& client, BucketType type, pb::DumpData&& data,
 
 // A replica that was paused or cut off may apply an update as soon as it returns. The values are
 // therefore used only if all replicas already responded one timeout earlier.
-void verify_counters(BulkClient& client, UnverifiedCounters& unverified, int retry_seconds,
-                     TransferProgress& progress) {
+void verify_counters(BulkClient& client, UnverifiedCounters& unverified, int retry_seconds) {
   if (unverified.empty()) return;
-  progress.inform(fmt::format("verifying {} counters whose updates had an unknown outcome",
-                              counter_count(unverified)));
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(retry_seconds);
+  ToolEnv& env = client.env();
+  env.inform(fmt::format("verifying {} counters whose updates had an unknown outcome",
+                         counter_count(unverified)));
+  const uint64_t deadline_ms = env.steady_ms() + 1000 * uint64_t(retry_seconds);
   do {
     const bool all_respond = std::all_of(
         unverified.begin(), unverified.end(),
         [&](const pb::DumpData& data) { return read_counters(client, data).has_value(); });
     if (!all_respond) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(500));
+      env.sleep_ms(500);
       continue;
     }
     client.wait_for_requests_in_flight();
     UnverifiedCounters remaining;
     for (pb::DumpData data : unverified) {
-      auto& records = *data.mutable_records();
-      records.erase(std::remove_if(records.begin(), records.end(), has_expired), records.end());
+      erase_expired(data, env.wall_ms());
       if (const std::optional<CounterValues> values = read_counters(client, data))
         data = update_counters(client, data, *values);
       if (!data.records().empty()) remaining.Add(std::move(data));
     }
     unverified = std::move(remaining);
-  } while (!unverified.empty() && std::chrono::steady_clock::now() < deadline);
+  } while (!unverified.empty() && env.steady_ms() < deadline_ms);
 }
 
-}  // namespace vordb::server
+}  // namespace vordb

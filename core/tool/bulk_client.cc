@@ -1,24 +1,23 @@
-#include "server/cli/bulk_client.h"
+#include "core/tool/bulk_client.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <numeric>
-#include <thread>
 #include <utility>
 
-#include "server/cli/cli_json.h"
-#include "server/cli/command_error.h"
-#include "server/cli/dump_file.h"
-#include "server/cli/redis_records.h"
+#include "core/tool/command_error.h"
+#include "core/tool/dump_file.h"
+#include "core/tool/redis_records.h"
+#include "core/tool/tool_json.h"
 
-namespace vordb::server {
+namespace vordb {
 namespace {
 
 constexpr size_t kMaxWindow = 1000;
 constexpr size_t kMaxWindowResponseBytes = 8 << 20;
-constexpr std::chrono::milliseconds kMinBackoff(20);
-constexpr std::chrono::milliseconds kMaxBackoff(1000);
+constexpr uint64_t kMinBackoffMs = 20;
+constexpr uint64_t kMaxBackoffMs = 1000;
 
 pb::Request probe_request(const pb::BucketConfig& bucket, const std::string& context,
                           const std::string& key = "vordb-cli-probe") {
@@ -55,12 +54,11 @@ pb::Request read_all_replicas(const std::string& bucket, const std::string& key,
   return request;
 }
 
-BulkClient::BulkClient(Cli& cli, int retry_seconds) : cli_(cli), retry_time_(retry_seconds) {
+BulkClient::BulkClient(ToolEnv& env, int retry_seconds)
+    : env_(env), retry_seconds_(uint64_t(retry_seconds)) {
   pb::Request request;
-  pb::Response response;
   request.mutable_list_buckets();
-  exit_on_failure(cli_call(cli, request, &response));
-  buckets_ = response.buckets();
+  buckets_ = env.call(request).buckets();
 }
 
 bool BulkClient::has_permission(Permission permission, const std::string& bucket) const {
@@ -76,10 +74,9 @@ bool BulkClient::has_permission(Permission permission, const std::string& bucket
 
 bool BulkClient::connect() {
   if (connection_) return true;
-  absl::StatusOr<io::FrameClient> client =
-      io::FrameClient::connect(cli_.host, cli_.tcp_port, cli_.timeout_ms, *cli_.client);
+  absl::StatusOr<std::unique_ptr<FrameChannel>> client = env_.connect();
   if (client.ok()) {
-    connection_.emplace(*std::move(client));
+    connection_ = *std::move(client);
     return true;
   }
   last_error_ = std::string(client.status().message());
@@ -132,25 +129,25 @@ void BulkClient::run(const std::vector<pb::Request>& requests, const Handler& ha
   std::deque<size_t> queue(requests.size());
   std::iota(queue.begin(), queue.end(), 0);
   // The node closes idle connections, which would make the outcome of a whole window unknown.
-  if (Clock::now() - last_use_ > std::chrono::seconds(1)) connection_.reset();
-  Clock::time_point last_progress = Clock::now();
-  std::chrono::milliseconds backoff = kMinBackoff;
+  if (env_.steady_ms() - last_use_ms_ > 1000) connection_.reset();
+  uint64_t progress_ms = env_.steady_ms();
+  uint64_t backoff_ms = kMinBackoffMs;
   while (!queue.empty()) {
     const bool is_connected = connect();
     if (is_connected && run_window(requests, queue, handle, on_unknown) > 0) {
-      last_progress = Clock::now();
-      backoff = kMinBackoff;
-    } else if (Clock::now() - last_progress >= retry_time_) {
+      progress_ms = env_.steady_ms();
+      backoff_ms = kMinBackoffMs;
+    } else if (env_.steady_ms() - progress_ms >= 1000 * retry_seconds_) {
       throw CommandError(
           is_connected ? kCliUnknown : kCliUnreachable,
           is_connected ? "UNAVAILABLE" : "UNREACHABLE",
-          fmt::format("no request has succeeded for {} s: {}", retry_time_.count(), last_error_),
+          fmt::format("no request has succeeded for {} s: {}", retry_seconds_, last_error_),
           "Check the cluster with `vordb-cli cluster members`, or raise --retry-seconds.");
     } else {
-      std::this_thread::sleep_for(std::exchange(backoff, std::min(2 * backoff, kMaxBackoff)));
+      env_.sleep_ms(std::exchange(backoff_ms, std::min(2 * backoff_ms, kMaxBackoffMs)));
     }
   }
-  last_use_ = Clock::now();
+  last_use_ms_ = env_.steady_ms();
 }
 
 pb::Response BulkClient::call(const pb::Request& request) {
@@ -217,8 +214,7 @@ bool BulkClient::accepts_token(const pb::BucketConfig& bucket, const std::string
 }
 
 std::vector<pb::DumpUser> BulkClient::list_users() {
-  Json response;
-  exit_on_failure(cli_http_call(cli_, "GET", "/admin/users", "", cli_.timeout_ms, &response));
+  const Json response = env_.call_admin("GET", "/admin/users", "", env_.timeout_ms(), nullptr);
   std::vector<pb::DumpUser> users;
   for (const Json& json : response.at("users")) {
     pb::DumpUser& user = users.emplace_back();
@@ -230,8 +226,6 @@ std::vector<pb::DumpUser> BulkClient::list_users() {
   return users;
 }
 
-void BulkClient::wait_for_requests_in_flight() const {
-  std::this_thread::sleep_for(std::chrono::milliseconds(cli_.timeout_ms));
-}
+void BulkClient::wait_for_requests_in_flight() const { env_.sleep_ms(uint64_t(env_.timeout_ms())); }
 
-}  // namespace vordb::server
+}  // namespace vordb

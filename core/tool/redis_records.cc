@@ -1,4 +1,4 @@
-#include "server/cli/redis_records.h"
+#include "core/tool/redis_records.h"
 
 #include <fmt/format.h>
 
@@ -6,11 +6,11 @@
 #include <span>
 #include <utility>
 
+#include "core/tool/command_error.h"
+#include "core/tool/dump_file.h"
 #include "core/types/redis/commands/program.h"
-#include "server/cli/command_error.h"
-#include "server/cli/dump_file.h"
 
-namespace vordb::server {
+namespace vordb {
 namespace {
 
 [[noreturn]] void fail_reply(std::string_view problem) {
@@ -224,4 +224,4 @@ void append_redis_writes(const std::string& bucket, const pb::DumpRecord& record
   }
 }
 
-}  // namespace vordb::server
+}  // namespace vordb

@@ -2,22 +2,21 @@
 // reconnects, and retries with backoff. All functions throw CommandError on failure.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "core/api/users.h"
-#include "io/tcp/frame_client.h"
+#include "core/tool/tool_env.h"
 #include "proto/dump.pb.h"
-#include "server/cli/cli.h"
 
-namespace vordb::server {
+namespace vordb {
 
 class BulkClient {
  public:
@@ -29,7 +28,9 @@ class BulkClient {
 
   // Gives up once no request has completed for `retry_seconds`. The first connection attempt is not
   // retried.
-  BulkClient(Cli& cli, int retry_seconds);
+  BulkClient(ToolEnv& env, int retry_seconds);
+
+  ToolEnv& env() const { return env_; }
 
   // The bucket list that the constructor fetched. It also has the number of cluster members.
   const pb::BucketsResponse& initial_buckets() const { return buckets_; }
@@ -69,19 +70,17 @@ class BulkClient {
   void wait_for_requests_in_flight() const;
 
  private:
-  using Clock = std::chrono::steady_clock;
-
   bool connect();
   // Sends up to `window_` requests and moves the failed ones to the back of `queue`. Returns the
   // number of completed requests.
   size_t run_window(const std::vector<pb::Request>& requests, std::deque<size_t>& queue,
                     const Handler& handle, OnUnknown on_unknown);
 
-  Cli& cli_;
-  std::chrono::seconds retry_time_;
+  ToolEnv& env_;
+  uint64_t retry_seconds_;
   pb::BucketsResponse buckets_;
-  std::optional<io::FrameClient> connection_;
-  Clock::time_point last_use_;
+  std::unique_ptr<FrameChannel> connection_;
+  uint64_t last_use_ms_ = 0;
   size_t window_ = 4;  // the pipeline depth, which adapts to failures and response sizes
   uint32_t read_quorum_ = 0;
   uint64_t unknown_outcomes_ = 0;
@@ -95,4 +94,4 @@ void require_success(const pb::Response& response, const std::string& action);
 pb::Request read_all_replicas(const std::string& bucket, const std::string& key,
                               uint32_t limit = 0);
 
-}  // namespace vordb::server
+}  // namespace vordb

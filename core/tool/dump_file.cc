@@ -1,4 +1,4 @@
-#include "server/cli/dump_file.h"
+#include "core/tool/dump_file.h"
 
 #include <fmt/format.h>
 #include <xxhash.h>
@@ -15,13 +15,12 @@
 #include "core/base/utf8.h"
 #include "core/crdt/hlc.h"
 #include "core/schema/constraint_checker.h"
+#include "core/tool/command_error.h"
+#include "core/tool/dump_json.h"
+#include "core/tool/redis_records.h"
 #include "core/wire/client_convert.h"
-#include "server/cli/cli.h"
-#include "server/cli/command_error.h"
-#include "server/cli/dump_json.h"
-#include "server/cli/redis_records.h"
 
-namespace vordb::server {
+namespace vordb {
 namespace {
 
 constexpr std::string_view kMagic = "VORDUMP\n";
@@ -347,4 +346,4 @@ void DumpReader::add_bucket(const pb::BucketConfig& bucket) {
   buckets_[bucket.name()] = bucket;
 }
 
-}  // namespace vordb::server
+}  // namespace vordb

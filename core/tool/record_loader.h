@@ -7,10 +7,9 @@
 #include <cstddef>
 
 #include "core/api/operations.h"
-#include "server/cli/bulk_client.h"
-#include "server/cli/transfer_progress.h"
+#include "core/tool/bulk_client.h"
 
-namespace vordb::server {
+namespace vordb {
 
 using UnverifiedCounters = google::protobuf::RepeatedPtrField<pb::DumpData>;
 
@@ -22,10 +21,10 @@ void load_records(BulkClient& client, BucketType type, pb::DumpData&& data,
 // Reads each unverified counter, corrects its value, and removes it from `unverified`. A counter
 // stays in `unverified` if one of its replicas is unreachable for `retry_seconds`. It is safe to
 // call this again after any failure.
-void verify_counters(BulkClient& client, UnverifiedCounters& unverified, int retry_seconds,
-                     TransferProgress& progress);
+void verify_counters(BulkClient& client, UnverifiedCounters& unverified, int retry_seconds);
 
 size_t counter_count(const UnverifiedCounters& unverified);
-bool has_expired(const pb::DumpRecord& record);
+// Removes the records that have expired at `now_ms`, and returns their number.
+size_t erase_expired(pb::DumpData& data, uint64_t now_ms);
 
-}  // namespace vordb::server
+}  // namespace vordb

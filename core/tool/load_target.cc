@@ -1,25 +1,20 @@
-#include "server/cli/load_target.h"
+#include "core/tool/load_target.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <google/protobuf/util/message_differencer.h>
 
 #include <algorithm>
-#include <boost/algorithm/hex.hpp>
-#include <chrono>
 #include <set>
-#include <thread>
 
 #include "absl/strings/ascii.h"
 #include "core/cluster/access/authorization.h"
 #include "core/cluster/config/configuration.h"
-#include "io/http/http_client.h"
-#include "io/node/system_clock.h"
-#include "server/cli/cli_json.h"
-#include "server/cli/dump_file.h"
-#include "server/cli/redis_records.h"
+#include "core/tool/dump_file.h"
+#include "core/tool/redis_records.h"
+#include "core/tool/tool_json.h"
 
-namespace vordb::server {
+namespace vordb {
 namespace {
 
 // The clocks of this host and of the dumped cluster may differ by this much.
@@ -50,7 +45,7 @@ absl::Status check_dump_user(const pb::DumpUser& source) {
     if (hex.size() != 2 * kSecretHashBytes ||
         !std::all_of(hex.begin(), hex.end(), absl::ascii_isxdigit))
       return absl::InvalidArgumentError("a secret must be given as 64 hex digits");
-    user.secret_hashes.push_back(boost::algorithm::unhex(hex));
+    user.secret_hashes.push_back(absl::HexStringToBytes(hex));
   }
   std::map<std::string, uint32_t> permissions;  // by pattern
   for (const std::string& text : source.grants()) {
@@ -84,9 +79,8 @@ void RecordTotals::add(const pb::DumpData& data) {
   }
 }
 
-LoadTarget::LoadTarget(Cli& cli, BulkClient& client, TransferProgress& progress,
-                       const LoadOptions& options)
-    : cli_(cli), client_(client), progress_(progress), options_(options) {
+LoadTarget::LoadTarget(BulkClient& client, const LoadOptions& options)
+    : env_(client.env()), client_(client), options_(options) {
   for (const pb::BucketConfig& bucket : client.initial_buckets().buckets())
     existing_[bucket.name()] = bucket;
 }
@@ -134,7 +128,7 @@ void LoadTarget::check_permissions(const pb::BucketConfig& bucket) const {
 
 // Keys that were written before the bucket's TTL was lowered outlive that TTL.
 void LoadTarget::extend_ttl(const BucketLoad& load) {
-  const uint64_t now_ms = io::SystemClock().wall_ms();
+  const uint64_t now_ms = env_.wall_ms();
   const int64_t ttl = load.config.ttl_seconds();
   if (!options_.use_bucket_ttl && ttl != 0 && !retained_bucket(load.config) &&
       load.records.last_expiry_ms > now_ms + uint64_t(ttl) * 1000 + kClockToleranceMs)
@@ -148,7 +142,7 @@ void LoadTarget::check_ttl(const BucketLoad& load) const {
                           ? extended->second
                           : effective_config(load.config).ttl_seconds();
   const uint64_t last_possible_ms =
-      ttl == 0 ? 0 : io::SystemClock().wall_ms() + uint64_t(ttl) * 1000 + kClockToleranceMs;
+      ttl == 0 ? 0 : env_.wall_ms() + uint64_t(ttl) * 1000 + kClockToleranceMs;
   std::string problem;
   if (ttl != 0 && load.records.has_permanent_keys) {
     problem =
@@ -230,15 +224,10 @@ void LoadTarget::check_space(const std::vector<BucketLoad>& loads) {
   for (const BucketLoad& load : loads)
     needed += load.records.bytes * uint64_t(replica_count(effective_config(load.config), members)) /
               uint64_t(members);
-  Json health;
-  if (client_.has_permission(Permission::kMonitor, "")) {
-    const auto response = io::http_call(cli_.host, cli_.http_port, "GET", "/admin/health", "",
-                                        cli_.timeout_ms, *cli_.client);
-    if (response.ok() && response->status == 200)
-      health = Json::parse(response->body, nullptr, false);
-  }
+  const Json health =
+      client_.has_permission(Permission::kMonitor, "") ? env_.try_get("/admin/health") : Json();
   if (!health.contains("members"))
-    return progress_.warn(
+    return env_.warn(
         "cannot check that all members have space for the new data; this needs --http-port and the "
         "permission 'monitor'");
   for (const Json& member : health.at("members")) {
@@ -267,9 +256,8 @@ void LoadTarget::confirm_replacement(const std::vector<BucketLoad>& loads,
   if (losses.empty()) return;
   check_replicas();
   check_space(loads);
-  require_confirmation(
-      cli_, options_.yes,
-      fmt::format("--replace will permanently delete {}. {}", fmt::join(losses, ", "), source));
+  env_.require_confirmation(options_.yes, fmt::format("--replace will permanently delete {}. {}",
+                                                      fmt::join(losses, ", "), source));
 }
 
 void LoadTarget::report_deletions(CommandError& error) {
@@ -277,7 +265,7 @@ void LoadTarget::report_deletions(CommandError& error) {
   const std::string text =
       fmt::format("--replace has already deleted some or all of the earlier data of {}.",
                   fmt::join(deletions_, ", "));
-  if (error.code.empty()) return progress_.warn(text);
+  if (error.code.empty()) return env_.warn(text);
   error.hint += " " + text;
 }
 
@@ -300,7 +288,7 @@ void LoadTarget::delete_keys(const pb::BucketConfig& bucket) {
       if (!page.keys().has_next()) break;
       after = page.keys().next();
     }
-    std::this_thread::sleep_for(std::chrono::milliseconds(100) * (pass + 1));
+    env_.sleep_ms(100 * uint64_t(pass + 1));
   }
 }
 
@@ -322,7 +310,7 @@ void LoadTarget::recreate_bucket(const pb::BucketConfig& bucket) {
   pb::BucketConfig& config = *request.mutable_create_bucket()->mutable_config() = bucket;
   if (const auto extended = extended_ttls_.find(bucket.name()); extended != extended_ttls_.end()) {
     config.set_ttl_seconds(extended->second);
-    progress_.warn(fmt::format(
+    env_.warn(fmt::format(
         "the bucket {0} gets a TTL of {1} s, because some keys outlive its TTL of {2} s; after the "
         "load, run `vordb-cli bucket update {0} --ttl {2}`",
         bucket.name(), extended->second, bucket.ttl_seconds()));
@@ -345,9 +333,8 @@ void LoadTarget::recreate_bucket(const pb::BucketConfig& bucket) {
 uint64_t LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
   const pb::BucketConfig* retained = retained_bucket(bucket);
   if (retained && bucket.has_ttl_seconds() && !MessageDifferencer::Equals(*retained, bucket))
-    progress_.warn(fmt::format("the bucket {} keeps its settings ({}); the dump has {}",
-                               bucket.name(), describe_settings(*retained),
-                               describe_settings(bucket)));
+    env_.warn(fmt::format("the bucket {} keeps its settings ({}); the dump has {}", bucket.name(),
+                          describe_settings(*retained), describe_settings(bucket)));
   if (options_.replace && existing_.contains(bucket.name()))
     deletions_.push_back("the bucket " + bucket.name());
   if (!retained) {
@@ -384,7 +371,7 @@ std::vector<std::string> LoadTarget::check_users(const pb::DumpHeader& header) {
           "Correct the dump, or omit --users.");
     const pb::DumpUser* found = find_user(users, user.name());
     if (!found || MessageDifferencer::Equals(*found, user)) continue;
-    if (cli_.client->credentials && cli_.client->credentials->user == user.name())
+    if (env_.user() == user.name())
       throw CommandError(kCliRejected, "CONFLICT",
                          "the user " + user.name() + " cannot replace itself",
                          "Run the command as admin.");
@@ -403,9 +390,8 @@ void LoadTarget::change_user(const char* verb, const pb::DumpUser& user, int sec
   if (secret_index >= 0 && secret_index < user.secrets_sha256_size())
     body["secret_sha256"] = user.secrets_sha256(secret_index);
   if (secret_index == 0 && !user.grants().empty()) body["grants"] = user.grants();
-  Json response;
-  exit_on_failure(cli_http_call(cli_, "POST", std::string("/admin/users/") + verb, body.dump(),
-                                std::max(cli_.timeout_ms, kChangeTimeoutMs), &response));
+  env_.call_admin("POST", std::string("/admin/users/") + verb, body.dump(),
+                  std::max(env_.timeout_ms(), kChangeTimeoutMs), nullptr);
 }
 
 void LoadTarget::load_users(const pb::DumpHeader& header) {
@@ -422,4 +408,4 @@ void LoadTarget::load_users(const pb::DumpHeader& header) {
   }
 }
 
-}  // namespace vordb::server
+}  // namespace vordb

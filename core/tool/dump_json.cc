@@ -1,4 +1,4 @@
-#include "server/cli/dump_json.h"
+#include "core/tool/dump_json.h"
 
 #include <google/protobuf/util/json_util.h>
 
@@ -6,9 +6,9 @@
 #include <limits>
 
 #include "absl/strings/str_cat.h"
-#include "server/cli/cli_json.h"
+#include "core/tool/tool_json.h"
 
-namespace vordb::server {
+namespace vordb {
 namespace {
 
 template <typename Strings>
@@ -164,4 +164,4 @@ absl::StatusOr<pb::DumpFrame> from_json_line(const std::string& line) {
   return frame;
 }
 
-}  // namespace vordb::server
+}  // namespace vordb

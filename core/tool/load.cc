@@ -1,0 +1,332 @@
+#include "core/tool/load.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <xxhash.h>
+
+#include <algorithm>
+#include <istream>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+
+#include "core/tool/command_error.h"
+#include "core/tool/dump_file.h"
+#include "core/tool/load_target.h"
+#include "core/tool/record_loader.h"
+
+namespace vordb {
+namespace {
+
+// More unverified counters than this are verified before the load continues.
+constexpr size_t kMaxUnverifiedCounters = 10'000;
+constexpr uint64_t kStateIntervalMs = 1000;
+constexpr const char* kConflictRemedy =
+    "--replace deletes existing data, --bucket with --into loads under another name, and "
+    "--quorums W,R,N changes the quorums of new buckets.";
+
+// Counts keys. The records of a large set are consecutive.
+class KeyCounter {
+ public:
+  void add(const pb::DumpData& data) {
+    for (const pb::DumpRecord& record : data.records()) {
+      count_ += record.key() != last_key_ || data.bucket() != last_bucket_;
+      last_key_ = record.key();
+      last_bucket_ = data.bucket();
+    }
+  }
+  uint64_t count() const { return count_; }
+
+ private:
+  uint64_t count_ = 0;
+  std::string last_bucket_;
+  std::string last_key_;
+};
+
+class Loader {
+ public:
+  // `summary` is null for a pipe, which can be read only once. --replace needs a summary.
+  Loader(ToolEnv& env, const LoadArguments& arguments, std::istream& in, const DumpSummary* summary)
+      : env_(env),
+        arguments_(arguments),
+        summary_(summary),
+        reader_(in),
+        client_(env, arguments.retry_seconds),
+        target_(client_, arguments) {}
+
+  LoadResult run() {
+    if (arguments_.resume) {
+      read_state();
+      require_same_buckets();
+    }
+    check_target();
+    try {
+      load_frames();
+      for (const auto& [name, bucket] : reader_.buckets()) {
+        if (is_selected(name)) prepare_bucket(bucket);
+      }
+      require_selected_buckets(reader_.buckets());
+      verify_unverified_counters();
+      require_same_buckets();
+      if (arguments_.users) target_.load_users(reader_.header());
+    } catch (CommandError& error) {
+      target_.report_deletions(error);
+      if (state_.prepared_buckets().empty()) throw;
+      error.hint += " The load is incomplete; to continue it, repeat the command with --resume.";
+      throw;
+    }
+    env_.remove(arguments_.state_file);
+    return finish();
+  }
+
+ private:
+  bool is_selected(const std::string& bucket) const {
+    const std::vector<std::string>& selected = arguments_.buckets;
+    return selected.empty() ||
+           std::find(selected.begin(), selected.end(), bucket) != selected.end();
+  }
+
+  pb::BucketConfig target_config(pb::BucketConfig bucket) const {
+    const bool is_default = bucket.name() == row_of(type_of(bucket)).default_bucket;
+    if (!arguments_.into.empty()) bucket.set_name(arguments_.into);
+    if (arguments_.quorums.empty() || (is_default && arguments_.into.empty())) return bucket;
+    bucket.set_write_quorum(arguments_.quorums[0]);
+    bucket.set_read_quorum(arguments_.quorums[1]);
+    bucket.set_replication_n(arguments_.quorums[2]);
+    return bucket;
+  }
+
+  void require_selected_buckets(const std::map<std::string, pb::BucketConfig>& buckets) const {
+    for (const std::string& name : arguments_.buckets) {
+      if (!buckets.contains(name))
+        fail_usage("the dump has no bucket " + name,
+                   "`vordb-cli --json load --check` lists its buckets.");
+    }
+  }
+
+  // Describes the ways in which the selected buckets may be incomplete in the dump.
+  std::vector<std::string> dump_warnings(pb::DumpTrailer trailer) const {
+    auto& deleted = *trailer.mutable_deleted_buckets();
+    deleted.erase(std::remove_if(deleted.begin(), deleted.end(),
+                                 [&](const std::string& name) { return !is_selected(name); }),
+                  deleted.end());
+    return trailer_warnings(trailer);
+  }
+
+  void check_target() {
+    const auto& buckets = summary_ ? summary_->buckets : reader_.buckets();
+    if (summary_ || reader_.format() == DumpFormat::kBinary) require_selected_buckets(buckets);
+    const std::vector<std::string> warnings =
+        summary_ ? dump_warnings(summary_->trailer) : std::vector<std::string>();
+    if (!warnings.empty() && !arguments_.allow_incomplete)
+      throw CommandError(kCliDumpError, "INCOMPLETE_DUMP",
+                         fmt::format("the dump is incomplete: {}", fmt::join(warnings, "; ")),
+                         "Use another dump, or pass --allow-incomplete.");
+    std::vector<BucketLoad> unprepared;
+    for (const auto& [name, bucket] : buckets) {
+      const pb::BucketConfig config = target_config(bucket);
+      if (!is_selected(name) || prepared_.contains(config.name())) continue;
+      const bool is_known = summary_ && summary_->records.contains(name);
+      unprepared.push_back({config, is_known ? summary_->records.at(name) : RecordTotals{}});
+      checked_.insert(config.name());
+    }
+    target_.check_buckets(unprepared, kConflictRemedy);
+    if (arguments_.users && !reader_.header().includes_users())
+      fail_usage("the dump does not include users",
+                 "Omit --users, or use a dump that was made with --users.");
+    std::vector<std::string> replaced_users;
+    if (arguments_.users) replaced_users = target_.check_users(reader_.header());
+    if (arguments_.replace)
+      target_.confirm_replacement(unprepared, replaced_users,
+                                  fmt::format("The dump has {} keys.", summary_->keys));
+  }
+
+  void prepare_bucket(const pb::BucketConfig& source) {
+    const pb::BucketConfig config = target_config(source);
+    if (prepared_.contains(config.name())) return;
+    if (!checked_.contains(config.name())) target_.check_buckets({{config, {}}}, kConflictRemedy);
+    if (prepared_.empty()) save_state();  // fails early if the file cannot be written
+    const uint64_t id = target_.prepare_bucket(config);
+    if (prepared_.empty()) state_.set_cluster_token(client_.cluster_token(config));
+    prepared_.insert(config.name());
+    state_.add_prepared_buckets(config.name());
+    state_.add_bucket_ids(id);
+    save_state();
+  }
+
+  void require_same_buckets() {
+    try {
+      for (int i = 0; i < std::min(state_.bucket_ids_size(), state_.prepared_buckets_size()); ++i)
+        target_.require_same_bucket(state_.prepared_buckets(i), state_.bucket_ids(i));
+    } catch (CommandError& error) {
+      if (error.exit_status != kCliIncomplete) throw;
+      state_.clear_prepared_buckets();  // --resume would not help
+      error.hint += " Then start again with --replace instead of --resume.";
+      throw;
+    }
+  }
+
+  void load_frames() {
+    uint64_t frames = 0;
+    uint64_t hash = 0;
+    for (pb::DumpFrame frame; reader_.next(&frame);) {
+      if (frame.data().records().empty() || !is_selected(frame.data().bucket())) continue;
+      pb::DumpData& data = *frame.mutable_data();
+      const pb::BucketConfig& source = reader_.buckets().at(data.bucket());
+      if (!arguments_.into.empty()) data.set_bucket(arguments_.into);
+      hash = hash_of(data, hash);
+      if (++frames <= state_.frames()) {
+        if (frames == state_.frames() && hash != state_.hash()) fail_other_input();
+        env_.restart_estimate(done_per_million());
+        continue;
+      }
+      BucketLoad load{target_config(source), {}};
+      load.records.add(data);
+      target_.check_ttl(load);  // the records of a pipe were not known earlier
+      prepare_bucket(source);
+      load_frame(type_of(source), std::move(data));
+      state_.set_frames(frames);
+      state_.set_hash(hash);
+      if (counter_count(state_.unverified_counters()) > kMaxUnverifiedCounters)
+        verify_unverified_counters();
+      if (env_.steady_ms() - last_save_ms_ >= kStateIntervalMs) save_state();
+    }
+    if (frames < state_.frames()) fail_other_input();
+  }
+
+  void load_frame(BucketType type, pb::DumpData&& data) {
+    const bool has_counters = data.records(0).has_counter();
+    drop_expired_records(data);
+    keys_.add(data);
+    size_t items = 0;
+    for (const pb::DumpRecord& record : data.records()) items += item_count(record);
+    const std::string bucket = data.bucket();
+    if (has_counters && state_.has_counters_in_flight()) {
+      *state_.add_unverified_counters() =
+          std::move(data);  // the interrupted run may have sent them
+    } else {
+      state_.set_has_counters_in_flight(has_counters);
+      if (has_counters) save_state();
+      load_records(client_, type, std::move(data), *state_.mutable_unverified_counters());
+    }
+    state_.set_has_counters_in_flight(false);
+    env_.advance(bucket, items, done_per_million());
+  }
+
+  void drop_expired_records(pb::DumpData& data) {
+    expired_records_ += erase_expired(data, env_.wall_ms());
+    if (target_.has_ttl(data.bucket())) return;
+    for (pb::DumpRecord& record : *data.mutable_records()) {
+      if (record.expires_at() != 0 && warned_.insert(data.bucket()).second)
+        env_.warn("the bucket " + data.bucket() + " has no TTL, so its keys will not expire");
+      record.clear_expires_at();
+    }
+  }
+
+  void verify_unverified_counters() {
+    if (state_.unverified_counters().empty()) return;
+    save_state();
+    verify_counters(client_, *state_.mutable_unverified_counters(), arguments_.retry_seconds);
+    save_state();
+    if (state_.unverified_counters().empty()) return;
+    for (const pb::DumpData& data : state_.unverified_counters()) {
+      for (const pb::DumpRecord& record : data.records())
+        env_.warn(
+            fmt::format("unverified counter: bucket {}, key {}", data.bucket(), record.key()));
+    }
+    throw CommandError(
+        kCliUnknown, "UNVERIFIED",
+        fmt::format("{} counters may have wrong values, because a replica is unreachable",
+                    counter_count(state_.unverified_counters())),
+        "Restart or remove the node that `vordb-cli cluster members` shows as down.");
+  }
+
+  static uint64_t hash_of(const pb::DumpData& data, uint64_t previous) {
+    const std::string bytes = data.SerializeAsString();
+    return XXH3_64bits_withSeed(bytes.data(), bytes.size(), previous);
+  }
+
+  [[noreturn]] void fail_other_input() {
+    state_.clear_prepared_buckets();
+    fail_usage(arguments_.state_file + " belongs to another dump or selection of buckets",
+               "Resume with the same dump, --bucket and --into, or start again with --replace.");
+  }
+
+  void read_state() {
+    const std::unique_ptr<std::istream> file = env_.open(arguments_.state_file);
+    if (!*file || !state_.ParseFromIstream(file.get())) {
+      fail_usage(
+          "cannot read the state of the interrupted load from " + arguments_.state_file,
+          "Run the command in the same directory or pass --state, or start again with --replace.");
+    }
+    prepared_.insert(state_.prepared_buckets().begin(), state_.prepared_buckets().end());
+    if (prepared_.empty() ||
+        client_.is_same_cluster(state_.prepared_buckets(0), state_.cluster_token()))
+      return;
+    fail_usage(arguments_.state_file + " belongs to a load into another cluster",
+               "Connect to the same cluster, or delete the state file and start again.");
+  }
+
+  void save_state() {
+    const std::unique_ptr<StagedOutput> file = env_.stage(arguments_.state_file, /*resume=*/false);
+    state_.SerializeToOstream(&file->write_from(0));
+    file->commit();
+    last_save_ms_ = env_.steady_ms();
+  }
+
+  uint64_t done_per_million() const {
+    return summary_ ? reader_.position().bytes * 1000 / summary_->bytes * 1000 : 0;
+  }
+
+  LoadResult finish() {
+    const std::vector<std::string> warnings = dump_warnings(reader_.trailer());
+    for (const std::string& warning : warnings) env_.warn(warning);
+    if (!arguments_.users && !reader_.header().users().empty())
+      env_.inform("the users in the dump were skipped; --users loads them");
+    // Only a pipe gets this far with an incomplete dump that the user has not accepted.
+    return {warnings.empty() || arguments_.allow_incomplete, prepared_.size(), keys_.count(),
+            arguments_.users ? reader_.header().users_size() : 0, expired_records_};
+  }
+
+  ToolEnv& env_;
+  const LoadArguments& arguments_;
+  const DumpSummary* summary_;
+  DumpReader reader_;
+  BulkClient client_;
+  LoadTarget target_;
+  pb::LoadState state_;
+  uint64_t last_save_ms_ = 0;
+  // Names in the target cluster.
+  std::set<std::string> checked_;
+  std::set<std::string> prepared_;
+  std::set<std::string> warned_;
+  KeyCounter keys_;
+  uint64_t expired_records_ = 0;
+};
+
+}  // namespace
+
+DumpSummary verify_dump(std::istream& in) {
+  DumpReader reader(in);
+  KeyCounter keys;
+  std::map<std::string, RecordTotals> records;
+  for (pb::DumpFrame frame; reader.next(&frame);) {
+    keys.add(frame.data());
+    records[frame.data().bucket()].add(frame.data());
+  }
+  return {reader.buckets(), reader.header(),         reader.trailer(),
+          keys.count(),     reader.position().bytes, std::move(records)};
+}
+
+LoadResult load_dump(ToolEnv& env, const LoadArguments& arguments, std::istream& in) {
+  std::optional<DumpSummary> summary;
+  if (const std::streampos start = in.tellg(); start != std::streampos(-1)) {
+    summary = verify_dump(in);
+    in.clear();
+    in.seekg(start);
+  }
+  return Loader(env, arguments, in, summary ? &*summary : nullptr).run();
+}
+
+}  // namespace vordb
