@@ -85,6 +85,7 @@ constexpr const char* kPropertyNames[kPropertyCount] = {"register_no_phantom_val
                                                         "health_accurate",
                                                         "lag_bounds_truth",
                                                         "scrub_accurate",
+                                                        "backup_complete",
                                                         "connection_limits",
                                                         "turns_bounded",
                                                         "timeline_expectations",

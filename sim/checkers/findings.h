@@ -92,6 +92,7 @@ enum class Property : uint8_t {
   kHealthAccurate,
   kLagBoundsTruth,
   kScrubAccurate,
+  kBackupComplete,
   kConnectionLimits,
   kTurnsBounded,
   kTimelineExpectations,

@@ -183,6 +183,9 @@ const char* describe_property(Property property) {
     case Property::kScrubAccurate:
       return "A scrub does not report a partition as verified while a record differs between its "
              "replicas.";
+    case Property::kBackupComplete:
+      return "A dump that succeeds has every acknowledged key, and a load that succeeds restores "
+             "exactly the dump.";
     case Property::kConnectionLimits:
       return "A node keeps its limits on connections, idle time and buffer memory.";
     case Property::kTurnsBounded:

@@ -17,6 +17,19 @@ constexpr uint64_t kMaxIdleConnectionUs = 500'000;
 
 }  // namespace
 
+std::string frame_of(const pb::Request& request) {
+  std::string frame;
+  append_big_endian(frame, uint32_t(request.ByteSizeLong()));
+  return frame + request.SerializeAsString();
+}
+
+std::string login_frame(const std::string& admin_secret) {
+  pb::Request request;
+  request.mutable_auth()->set_user(std::string(kAdminName));
+  request.mutable_auth()->set_secret(admin_secret);
+  return frame_of(request);
+}
+
 bool BinaryClients::send(const BinaryRequest& request) {
   std::list<Connection>& own = connections_[request.client];
   const auto is_usable = [&](const Connection& connection) {

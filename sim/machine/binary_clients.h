@@ -19,6 +19,10 @@
 
 namespace vordb::sim {
 
+// Encodes a request for the binary port.
+std::string frame_of(const pb::Request& request);
+std::string login_frame(const std::string& admin_secret);
+
 struct BinaryRequest {
   uint32_t client = 0;
   uint32_t request_id = 0;

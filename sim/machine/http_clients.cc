@@ -15,14 +15,17 @@ constexpr uint32_t kFirstHttpClient = 1 << 22;
 
 }  // namespace
 
-std::string encode_http_get(std::string_view target, std::string_view admin_secret) {
-  std::string request = "GET " + std::string(target) + " HTTP/1.1\r\nHost: localhost\r\n";
+std::string encode_http_request(const std::string& method, const std::string& target,
+                                const std::string& admin_secret, const std::string& body) {
+  std::string request = method + " " + target + " HTTP/1.1\r\nHost: localhost\r\n";
   if (!admin_secret.empty()) {
     absl::StrAppend(&request, "Authorization: Basic ",
-                    absl::Base64Escape(std::string(kAdminName) + ":" + std::string(admin_secret)),
-                    "\r\n");
+                    absl::Base64Escape(std::string(kAdminName) + ":" + admin_secret), "\r\n");
   }
-  return request + "\r\n";
+  if (!body.empty())
+    absl::StrAppend(&request, "Content-Type: application/json\r\nContent-Length: ", body.size(),
+                    "\r\n");
+  return request + "\r\n" + body;
 }
 
 std::optional<HttpResult> take_http_response(std::string* input) {
@@ -65,7 +68,7 @@ void HttpClients::get(SimNode& node, std::string_view target,
   request.socket = node.connect(kFirstHttpClient + count_++ % 16, Protocol::kHttp,
                                 {on_data, on_end}, /*has_lane=*/false);
   if (!request.socket) return requests_.pop_back();
-  request.socket->send(encode_http_get(target, node.admin_secret()));
+  request.socket->send(encode_http_request("GET", request.target, node.admin_secret()));
 }
 
 void HttpClients::collect() {

@@ -18,8 +18,9 @@ struct HttpResult {
   std::string body;
 };
 
-// Encodes a GET request. An empty `admin_secret` omits the credentials.
-std::string encode_http_get(std::string_view target, std::string_view admin_secret);
+// An empty `admin_secret` omits the credentials.
+std::string encode_http_request(const std::string& method, const std::string& target,
+                                const std::string& admin_secret, const std::string& body = "");
 // Removes the first response from `input`. Returns nullopt if it is incomplete.
 std::optional<HttpResult> take_http_response(std::string* input);
 

@@ -578,6 +578,8 @@ void SimNode::shut_down() {
 
 bool SimNode::is_stopping() const { return is_up_ && process_->shutdown; }
 
+bool SimNode::has_open_requests() const { return process_->open_requests != 0; }
+
 NodeAdmin& SimNode::admin() { return process_->runtime->admin(); }
 
 bool SimNode::change_cluster(const ClusterChange& change) {

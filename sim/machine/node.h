@@ -126,8 +126,8 @@ class SimNode final : private TcpMachine,
   // Passes the outcome to NodeHost::on_operator_response(). Returns false if the node is down.
   bool change_cluster(const ClusterChange& change);
   // Starts a scrub, which compares all partitions with their other owners. The node must be up.
-  void start_scrub(std::string trusted_node = "") {
-    admin().start_scrub(std::move(trusted_node), [](const AdminOutcome&) {});
+  void start_scrub() {
+    admin().start_scrub("", [](const AdminOutcome&) {});
   }
 
   bool is_up() const { return is_up_; }
@@ -164,7 +164,8 @@ class SimNode final : private TcpMachine,
   const std::vector<Shard>& shards() const { return shards_; }
   // Replaces each shard with the result of encoding and decoding its checkpoint.
   void reload_shards();
-  bool is_idle() const;  // true if every shard is idle
+  bool has_open_requests() const;  // the node must be up
+  bool is_idle() const;            // true if every shard is idle
   uint64_t paused_until_us() const { return paused_until_us_; }
   void set_cpu_cost(const CpuCost& cost) { cpu_cost_ = cost; }
   // The CPU time of all processes that have run on this machine.

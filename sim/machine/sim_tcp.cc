@@ -15,6 +15,7 @@ constexpr size_t kWindowBytes = 256 << 10;
 constexpr size_t kWanWindowBytes = 4 << 20;
 constexpr size_t kFragmentedWindowBytes = 2 << 10;
 constexpr uint32_t kFragmentedPerMillion = 100'000;
+constexpr uint32_t kSilencedPerMillion = 50'000;
 constexpr uint64_t kMinClientDelayUs = 25;  // a node has adopted a connection within this time
 constexpr uint64_t kMaxExtraClientDelayUs = 80;
 constexpr uint64_t kResetDelayUs = 100;
@@ -366,7 +367,12 @@ void SimTcp::send(const Ref& from, Segment::Kind kind, std::string bytes) {
         end.is_broken ? LinkMatrix::Transit{DeliveryResult::kLinkCut}
                       : links_.send(end.machine, to, bytes.size(), &end.transmitted_us);
     if (transit.result != DeliveryResult::kArrived) {
-      end.is_broken = true;
+      if (!std::exchange(end.is_broken, true) && from.connection->is_accepted &&
+          transit.result == DeliveryResult::kLinkCut &&
+          choices_of(from).chance(Decision::kSilenceConnection, kSilencedPerMillion)) {
+        end.is_retransmitting = true;  // forever
+        last_silenced_us_ = now_us_;
+      }
       report_loss(from, bytes, transit.result);
       return schedule_retransmission(
           from, transit.result == DeliveryResult::kResetOnSend ? kResetDelayUs : retransmit_us_);

@@ -6,8 +6,8 @@
 // closes its connections.
 //
 // If a cut link drops a segment, that direction is broken, as when a firewall has lost its state.
-// Further data is lost without notice, and the writer gets a reset once the link has healed. The
-// other side stays half-open until it writes. A machine that has lost power is as silent.
+// Further data is lost without notice. The writer usually gets a reset once the link has healed.
+// The other side stays half-open until it writes. A machine that has lost power is as silent.
 //
 // Not modeled: TLS, DNS, the congestion window, and the delay of acknowledgements.
 #pragma once
@@ -100,6 +100,9 @@ class SimTcp {
   // The number of the event that sent the latest data to arrive from one machine at another.
   uint64_t last_sender_event(uint32_t from, uint32_t to) const;
 
+  // When a connection last broke such that its writer will never get a reset; 0: never.
+  uint64_t last_silenced_us() const { return last_silenced_us_; }
+
   void on_process_start(uint32_t machine) { machines_[machine].is_powered_off = false; }
   // Closes the machine's streams and drops their handlers.
   void on_process_end(uint32_t machine, bool is_power_loss);
@@ -165,6 +168,7 @@ class SimTcp {
   std::vector<Machine> machines_;
   std::map<uint64_t, Ref> open_ends_;  // those of nodes, by End::id
   uint64_t last_id_ = 0;
+  uint64_t last_silenced_us_ = 0;
   Pool<Segment> segments_;
 };
 

@@ -12,11 +12,11 @@ namespace vordb::sim {
 namespace {
 
 constexpr const char* kStreamNames[] = {
-    "unnamed",     "world",     "machine",        "shard",     "random",   "disk",
-    "link",        "arrival",   "connection",     "client",    "requests", "pipeline",
-    "fault",       "injection", "crash_point",    "operator",  "knobs",    "fault_point_setup",
-    "fault_point", "users",     "permanent",      "open_loop", "redis",    "bucket_change",
-    "subscribers", "monitor",   "hostile_clients"};
+    "unnamed",     "world",     "machine",     "shard",          "random",   "disk",
+    "link",        "arrival",   "connection",  "client",         "requests", "pipeline",
+    "fault",       "injection", "crash_point", "operator",       "knobs",    "fault_point_setup",
+    "fault_point", "users",     "permanent",   "open_loop",      "redis",    "bucket_change",
+    "subscribers", "monitor",   "backup",      "hostile_clients"};
 constexpr const char* kDecisionNames[] = {"unnamed",
                                           "use_buffered",
                                           "first_start_time",
@@ -164,6 +164,7 @@ constexpr const char* kDecisionNames[] = {"unnamed",
                                           "unread_bytes",
                                           "subscribe",
                                           "stall_reader",
+                                          "silence_connection",
                                           "misbehavior"};
 
 static_assert(std::size(kStreamNames) == kStreamKinds && std::size(kDecisionNames) == kDecisions);

@@ -49,6 +49,7 @@ enum class StreamKind : uint8_t {
   kBucketChange,     // the choices of BucketChangeLoad
   kSubscribers,      // the subscribers of each machine
   kMonitor,          // the requests for readiness and health
+  kBackup,
   kHostileClients,
 };
 inline constexpr size_t kStreamKinds = size_t(StreamKind::kHostileClients) + 1;
@@ -235,6 +236,7 @@ enum class Decision : uint8_t {
   kUnreadBytes,         // the part of its input that a short read leaves
   kSubscribe,
   kStallReader,  // a client stops or resumes reading
+  kSilenceConnection,
   kMisbehavior,
 };
 inline constexpr size_t kDecisions = size_t(Decision::kMisbehavior) + 1;

@@ -16,7 +16,7 @@ constexpr size_t kMinLaneWidth = 4;  // in characters
 constexpr size_t kMaxDescription = 100;
 
 char symbol_of(EventKind kind) {
-  static constexpr char kSymbols[] = "^.,loDdqaz?F=!c*SRXB";
+  static constexpr char kSymbols[] = "^.,loDdqaz?F=!c*SRXB~";
   static_assert(sizeof kSymbols == kEventKinds + 1);
   return kSymbols[int(kind)];
 }

@@ -13,7 +13,7 @@ TEST_CASE("report: renders a timeline as a text grid") {
   const std::string golden = R"(by hand seed 18446744073709551615
 ^ boot  . tick  , end_turn  l local_message  o peer_message  D disk  d completion
 q request  a reply  z disconnect  ? think  F fault  = check  ! operator
-c cpu_free  * open_loop  S step  R redis_load  X exit  B bucket_change
+c cpu_free  * open_loop  S step  R redis_load  X exit  B bucket_change  ~ segment
 | running  + sender  --> delivered  --x lost
 
   event     time us  run c0  n0  n1   description

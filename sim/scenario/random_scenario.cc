@@ -33,6 +33,9 @@ class ScenarioDrawer {
     draw_buckets();
     draw_operations();
     draw_redis();
+    // The largest drill spans two pages, which a throttled handoff would take too long to copy.
+    const uint64_t most_keys = json_["node"].value("handoff_bytes_per_s", 0) == 0 ? 1'100 : 40;
+    maybe_set(15, json_, "backup_keys", {10, 10, 40, 40, most_keys});
     draw_connections();
     draw_faults();
     return json_.dump();
@@ -125,7 +128,7 @@ class ScenarioDrawer {
     if (json_["node"]["ring_size"] == 256) duration_ms_ = 3'000;
     json_["duration_ms"] = duration_ms_;
     const uint64_t clients = pick({1, 2, 4, 8});
-    const uint64_t requests = pick({10, 100, 500, 500, 2'000});
+    const uint64_t requests = has_slow_site_ ? 1'000 : pick({10, 100, 500, 500, 2'000});
     Json& json = json_["clients"];
     json = {{"count", clients}, {"max_think_us", 2'000 * duration_ms_ * clients / requests}};
     json["max_think_us"] = std::min<uint64_t>(json["max_think_us"].get<uint64_t>(), 5'000'000);
@@ -206,6 +209,7 @@ class ScenarioDrawer {
       const bool is_frequent = row.is_key_op && row.operation != Operation::kDelete;
       operations[row.name] = is_frequent ? pick({10, 30, 100}) : pick({1, 5, 10});
     }
+    if (has_slow_site_) operations["put"] = 300;
   }
 
   void draw_redis() {
@@ -286,6 +290,7 @@ class ScenarioDrawer {
   // oracles are strict.
   void draw_faults() {
     Json& faults = json_["faults"] = {{"swarm", false}};
+    if (has_slow_site_ && chance(50)) return;
     const bool has_few_kinds = !is_planned_ && chance(45);
     const std::set<FaultKind> kinds = has_few_kinds ? draw_few_kinds() : draw_many_kinds();
     if (std::ranges::any_of(kinds, damages_record) && min_serving_ >= 2) add_majority_bucket();

@@ -90,6 +90,7 @@ struct Scenario {
   WorkloadPlan workload;
   OpenLoopPlan open_loop;
   RedisPlan redis;
+  uint32_t backup_keys = 0;  // that an operator dumps and loads (sim/world/backup_drill.h)
   ConnectionPlan connections;
   CpuCost cost;
   FaultPlan faults;
@@ -109,7 +110,7 @@ struct Scenario {
   } minimum;
   VORDB_FIELDS(Scenario, text, name, seed, duration_ms, permanent_faults_ms, settle_ms, converge_ms,
                node, disk_capacity_bytes, nodes, sites, durability, workload, open_loop, redis,
-               connections, cost, faults, timeline, enable_canary, minimum)
+               backup_keys, connections, cost, faults, timeline, enable_canary, minimum)
 };
 
 // Whether a bucket or the Redis clients depend on the site, so that it is never removed.

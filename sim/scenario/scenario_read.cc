@@ -332,6 +332,7 @@ Scenario read_scenario(const Json& json) {
               scenario.redis.large_key_per_million);
   read_number(child_of(json, "redis"), "flush_every_ms", scenario.redis.flush_every_ms);
   read_value(child_of(json, "redis"), "commands", scenario.redis.commands);
+  read_number(json, "backup_keys", scenario.backup_keys);
   read_connections(child_of(json, "connections"), scenario.connections);
   read_cost(child_of(json, "cost"), scenario.cost);
   read_faults(child_of(json, "faults"), scenario.faults);

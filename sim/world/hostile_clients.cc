@@ -25,25 +25,17 @@ constexpr uint32_t kStalledSteps = 4;
 // Each connection may keep this much outside the budget, or after its last check of the budget.
 constexpr int64_t kUnbudgetedBytes = 128 << 10;
 
-std::string frame_of(const pb::Request& request) {
-  std::string frame;
-  append_big_endian(frame, uint32_t(request.ByteSizeLong()));
-  return frame + request.SerializeAsString();
-}
-
 std::string login_request(Protocol protocol, const std::string& secret) {
   if (secret.empty() || protocol == Protocol::kHttp) return "";
-  if (protocol == Protocol::kRedis) return to_resp({"AUTH", std::string(kAdminName), secret});
-  pb::Request request;
-  request.mutable_auth()->set_user(std::string(kAdminName));
-  request.mutable_auth()->set_secret(secret);
-  return frame_of(request);
+  return protocol == Protocol::kRedis ? to_resp({"AUTH", std::string(kAdminName), secret})
+                                      : login_frame(secret);
 }
 
 // No damage to a few of its bytes can turn it into a write of the workload's keys.
 std::string read_request(Protocol protocol, const std::string& key, const std::string& secret) {
   if (protocol == Protocol::kRedis) return to_resp({"ECHO", key});
-  if (protocol == Protocol::kHttp) return encode_http_get("/admin/members?" + key, secret);
+  if (protocol == Protocol::kHttp)
+    return encode_http_request("GET", "/admin/members?" + key, secret);
   pb::Request request;
   request.mutable_get()->set_key(key);
   return frame_of(request);

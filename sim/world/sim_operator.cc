@@ -158,6 +158,7 @@ std::string SimOperator::describe_pending_changes() const {
 
 bool SimOperator::begin(FaultKind kind) {
   if (jobs_.size() >= kMaxJobs) return false;
+  ++changes_begun_;
   for (const uint32_t machine : machines_in_service()) observe(machine);
   switch (kind) {
     case FaultKind::kJoin:
@@ -277,8 +278,40 @@ bool SimOperator::begin_leave() {
   if (!host_.machine(machine).is_up() || !can_lose({machine})) return false;
   machines_[machine].role = MachineRole::kLeaving;
   host_.trace_operator(machine_name(machine) + " is given a leave command");
+  plan_leave(machine);
   jobs_.push_back({FaultKind::kLeave, machine});
   return true;
+}
+
+// The operator accepts a loss that the plan has announced.
+void SimOperator::plan_leave(uint32_t machine) {
+  leave_plan_ = {};
+  planned_change_ = jobs_.empty() && host_.is_settled() ? changes_begun_ : 0;
+  host_.machine(machine).admin().preview_change(
+      {.change = ClusterChange::Kind::kLeave, .node_id = machine_name(machine)},
+      [this, machine](PlanInfo plan) {
+        for (Job& job : jobs_)
+          job.rejections += job.target_machine == machine && !plan.warnings.empty();
+        leave_plan_ = std::move(plan);
+      });
+}
+
+void SimOperator::check_plan(const Job& job) {
+  if (job.kind != FaultKind::kLeave || planned_change_ != changes_begun_ || has_lost_disk_) return;
+  std::map<std::string, uint32_t> owned;
+  const Configuration& latest = *latest_configuration();
+  for (const Partition& partition : latest.partitions) {
+    for (const SitePartition& site : partition.sites) {
+      for (const NodeNumber node : site.owners) ++owned[latest.member(node)->node_id];
+    }
+  }
+  for (const PlanInfo::Load& load : leave_plan_.loads) {
+    if (owned[load.node_id] == load.partitions_after) continue;
+    findings_.record_violation(
+        Property::kAdminResponseValid,
+        absl::StrCat("after a leave, ", load.node_id, " owns ", owned[load.node_id],
+                     " partitions, but the plan predicted ", load.partitions_after));
+  }
 }
 
 bool SimOperator::begin_removal(FaultKind kind) {
@@ -704,6 +737,7 @@ void SimOperator::poll() {
 
 void SimOperator::finish(const Job& job) {
   ++stats_.completed;
+  check_plan(job);
   host_.trace_operator(std::string(to_string(job.kind)) + " of " +
                        machine_name(job.target_machine) + " is done");
   std::erase_if(jobs_, [&](const Job& other) {

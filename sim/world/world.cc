@@ -70,6 +70,7 @@ ProcessOptions process_options(const Scenario& scenario) {
   peers.ping_interval_ms = peers.receive_timeout_ms / 5;
   peers.max_retry_ms = scaled(peers.max_retry_ms, peers.retry_ms);
   peers.compresses = false;
+  if (!has_only_planned_changes(scenario)) peers.max_unconnected_queue_bytes = 32 << 10;
   if (scenario.workload.users != 0) process.admin_secret = kAdminSecret;
   process.connections = scenario.connections;
   return process;
@@ -109,6 +110,7 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       permanent_faults_(scenario),
       open_loop_(scenario, *keyspace_),
       redis_load_(scenario, host, chooser_, findings_),
+      backup_drill_(scenario, host, chooser_, findings_, trace_, now_us_),
       bucket_changes_(scenario),
       site_monitor_(scenario),
       scripted_steps_(scenario),
@@ -171,6 +173,8 @@ World::~World() {
   trace_.set_sink(nullptr);
   trace_.set_listener(nullptr);
   chooser_.record_to(nullptr);
+  backup_drill_.stop();
+  scrub_tool_.stop();
   for (Machine& machine : machines_) machine.node->power_off();
 }
 
@@ -262,6 +266,9 @@ void World::handle(const Event& event) {
       return schedule_load(EventKind::kBucketChange, BucketChangeLoad::kStepUs);
     case EventKind::kExit:
       if (event.start_id != machines_[event.actor].node->start_id()) return;
+      if (obeys_health_ && node(event.actor).has_open_requests())
+        findings_.record_violation(Property::kExactlyOneResponse,
+                                   machine_name(event.actor) + " exits with requests in flight");
       return crash(event.actor, SimDiskImage::CrashKind::kKill, "shutdown for a restart");
     case EventKind::kScriptedStep:
       return scripted_steps_.run_step(*this, uint32_t(event.payload));
@@ -628,6 +635,7 @@ const char* name_of(int phase) {
 
 bool World::are_clients_done() const {
   return open_loop_.is_idle() && redis_load_.is_idle() && hostile_clients_.is_idle() &&
+         backup_drill_.is_idle() &&
          std::all_of(clients_.begin(), clients_.end(),
                      [](const SimClient& client) { return client.is_done(); });
 }
@@ -668,7 +676,7 @@ uint64_t World::convergence_limit_us() const {
   const ClockBounds now = clock_bounds();
   const uint64_t limit_ms = scenario_.converge_ms + now.high_ms - now.low_ms +
                             8 * owed().max_clock_lead_ms + 3 * node.ttl_sweep_interval_ms;
-  return limit_ms * 1000 + transfer_time_us() +
+  return limit_ms * 1000 + transfer_time_us() + (backup_drill_.is_idle() ? 0 : kMaxPhaseUs) +
          (fault_history_.lost_disks == 0 ? 0 : 10 * recovery_time_us(scenario_)) +
          fault_delays_end_us_ - std::min(fault_delays_end_us_, now_us_);
 }
@@ -720,6 +728,7 @@ void World::enter_phase(Phase phase) {
     faults_->start(now_us_);
     links_->throttle_first_site(scenario_.sites.throttled_kbit_per_s);
     scripted_steps_.start(*this);
+    backup_drill_.start();
     if (scenario_.redis.clients > 0) schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
     if (bucket_changes_.is_enabled())
       schedule_load(EventKind::kBucketChange, BucketChangeLoad::kStepUs);
@@ -739,6 +748,7 @@ void World::enter_phase(Phase phase) {
     }
     permanent_faults_.stop(*this);
     scripted_steps_.stop(*this);
+    backup_drill_.wind_down();
     if (scenario_.enable_canary) check_canary();
     fault_delays_end_us_ = std::max({links_->last_arrival_us(), faults_->stalled_until_us(),
                                      permanent_faults_.disks_drained_us()});
@@ -752,6 +762,7 @@ void World::enter_phase(Phase phase) {
     open_loop_.audit(*this, findings_);
     redis_load_.begin_audit(*this, is_single_node() && faults_->was_corrupt_since(now_us_),
                             findings_);
+    backup_drill_.begin_audit();
     check_loss_report();
   } else if (phase == Phase::kProbe) {
     probe_.start(serving_machines(), recovery_time_us(scenario_));
@@ -924,7 +935,11 @@ void World::track_quiescence() {
   for (const uint32_t machine : sim_operator_->machines_in_service()) {
     if (!machines_[machine].node->is_up()) last_unhealthy_us_ = now_us_;
   }
-  if (now_us_ <= permanent_faults_.disks_drained_us()) last_unhealthy_us_ = now_us_;
+  // Only the timeout of its pings ends a connection that has become silent.
+  const uint64_t silence_us = 1'500 * node(0).process_options().peers.receive_timeout_ms;
+  if (now_us_ <= permanent_faults_.disks_drained_us() ||
+      (tcp_.last_silenced_us() != 0 && now_us_ < tcp_.last_silenced_us() + silence_us))
+    last_unhealthy_us_ = now_us_;
   if (!is_settled()) last_unsettled_us_ = now_us_;
   if (std::ranges::any_of(machines_,
                           [](const Machine& machine) {
@@ -985,6 +1000,7 @@ void World::run_periodic_checks() {
   change_users();
   track_quiescence();
   poll_reports();
+  backup_drill_.poll();
   hostile_clients_.step(*this, chooser_.stream(StreamKind::kHostileClients), now_us_,
                         phase_ == Phase::kLoad);
   check_single_cluster();

@@ -276,6 +276,7 @@ class World : public ClientHost,
   void check_site_lag(uint32_t asked, const std::string& site, uint64_t sent_us, uint64_t lag_ms);
   bool has_lasting_problem() const;
   void poll_scrubs();
+  void start_scrub_command(const DamagedRecord& damage);
   bool is_still_damaged(const DamagedRecord& damage) const;
   void check_scrub_status(uint32_t index, uint64_t sent_us, const std::string& body);
 };

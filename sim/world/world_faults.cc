@@ -69,6 +69,7 @@ void World::record_disk_loss(const std::vector<uint32_t>& machines) {
   excuse_lost_writes(machines);
   excuse_damaged_keys();
   bucket_changes_.record_disk_loss();
+  backup_drill_.excuse();
 }
 
 void World::excuse_lost_writes(const std::vector<uint32_t>& machines) {
@@ -166,20 +167,11 @@ void World::track_lasting_faults() {
       std::ranges::any_of(machines_in_service(), is_lagging))
     last_lagging_us_ = now_us_;
   if (phase_ != Phase::kSettle || now_us_ < next_scrub_us_ ||
-      (damaged_records_.empty() &&
-       std::ranges::none_of(damaged_keys_, [](const auto& key) { return key.second; })))
+      std::ranges::none_of(damaged_keys_, [](const auto& key) { return key.second; }))
     return;
-  // If a single disk was damaged, the operator may trust an intact one.
-  const bool may_trust =
-      damaged_records_.size() == 1 && next_scrub_us_ == 0 &&
-      std::ranges::count_if(
-          machines_, [](const Machine& machine) { return machine.node->disk().is_tampered(); }) ==
-          1 &&
-      chooser_.stream(StreamKind::kMonitor).chance(Decision::kInjectFault, 500'000);
   next_scrub_us_ = now_us_ + 2 * recovery_time_us(scenario_);
   for (SimNode* node : serving_machines()) {
-    if (node->is_up())
-      node->start_scrub(may_trust ? machine_name(damaged_records_[0].witness) : "");
+    if (node->is_up()) node->start_scrub();
   }
 }
 
@@ -267,8 +259,8 @@ bool World::damage_record(FaultKind kind) {
   const auto [placement, found] = records[choices.below(Decision::kKey, records.size())];
   const SimRecord record = *found;
   const StoredKey key = *key_of_entry(*configuration, record.key);
-  const bool must_outvote =
-      !damaged_keys_.contains(key) && can_outvote_damage(victim, key, placement);
+  const bool must_outvote = !has_trusted_scrub_ && !damaged_keys_.contains(key) &&
+                            can_outvote_damage(victim, key, placement);
   // Usually waits until the replicas have caught up.
   if (!must_outvote && is_protected(std::pair(placement, found)) &&
       choices.chance(Decision::kInjectFault, 750'000))
@@ -284,6 +276,7 @@ bool World::damage_record(FaultKind kind) {
   if (!is_lost && !is_superseded) unresolved_keys_.insert(key);
   fault_history_.has_damaged_record = true;
   disk_oracle_.excuse_summaries();
+  backup_drill_.excuse();
   trace_fault(kind,
               absl::StrCat("a record of ", key.bucket, "/", absl::CEscape(key.key), " at ",
                            machine_name(victim)),

@@ -6,6 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "core/tool/jobs.h"
 #include "sim/machine/replica_reader.h"
 #include "sim/world/world.h"
 
@@ -69,15 +70,21 @@ void World::probe_readiness(uint32_t index, bool limits_lag) {
   if (!sim_operator_->accepts_clients(index) || http_.is_waiting_for(node(index), path)) return;
   const bool was_stopping =
       node(index).is_stopping() && machines_[index].stopping_since_us + 1'000 < now_us_;
+  const auto is_serving = [this, index] {
+    return std::ranges::any_of(node(index).shards(), &Shard::is_ready);
+  };
   http_.get(machine(index), path,
-            [this, index, was_stopping, sent_us = now_us_](const HttpResult& result) {
+            [this, index, was_stopping, was_serving = is_serving(), is_serving,
+             sent_us = now_us_](const HttpResult& result) {
               const bool is_lagging = result.body.find(R"("lagging")") != std::string::npos;
               if (is_lagging) return check_lagging_node(index, sent_us);
               machines_[index].ready_us = result.status == 200 ? sent_us : 0;
               findings_.record_check(Property::kReadyServes, was_stopping);
-              if (result.status != 200 || !was_stopping) return;
-              findings_.record_violation(Property::kReadyServes,
-                                         machine_name(index) + " is ready while it shuts down");
+              if (result.status != 200 || (!was_stopping && (was_serving || is_serving()))) return;
+              findings_.record_violation(
+                  Property::kReadyServes,
+                  machine_name(index) + " is ready while it " +
+                      (was_stopping ? "shuts down" : "rejects all requests"));
             });
 }
 
@@ -239,6 +246,9 @@ bool World::has_lasting_problem() const {
 void World::poll_scrubs() {
   std::erase_if(damaged_records_,
                 [&](const DamagedRecord& damage) { return !is_still_damaged(damage); });
+  scrub_tool_.poll();
+  if (!damaged_records_.empty() && !scrub_tool_.is_running() && phase_ == Phase::kLoad)
+    start_scrub_command(damaged_records_.back());
   for (const DamagedRecord& damage : damaged_records_) {
     if (http_.is_waiting_for(node(damage.machine), kScrubPath)) continue;
     http_.get(machine(damage.machine), kScrubPath,
@@ -246,6 +256,35 @@ void World::poll_scrubs() {
                 if (result.status == 200) check_scrub_status(index, sent_us, result.body);
               });
   }
+}
+
+// If a single disk was damaged, the operator may trust an intact one.
+void World::start_scrub_command(const DamagedRecord& damage) {
+  const ChoiceStream choices = chooser_.stream(StreamKind::kMonitor);
+  if (machines_[damage.machine].ready_us == 0 || !choices.chance(Decision::kInjectFault, 500'000))
+    return;
+  const auto is_tampered = [](const Machine& machine) {
+    return machine.node->disk().is_tampered();
+  };
+  const bool trusts = std::ranges::count_if(machines_, is_tampered) == 1 &&
+                      choices.chance(Decision::kTarget, 500'000);
+  has_trusted_scrub_ |= trusts;
+  scrub_tool_.select(machine(damage.machine));
+  scrub_tool_.start([this, damage, trusted = trusts ? machine_name(damage.witness) : ""] {
+    const auto command = [&] {
+      const ScrubResult result = run_scrub(scrub_tool_, trusted, /*waits=*/true);
+      return result.unverified_partitions == 0 && !result.status.at("partitions").empty();
+    };
+    if (!scrub_tool_.try_command(trusted.empty() ? "scrub start" : "scrub start --trust " + trusted,
+                                 command))
+      return;
+    findings_.record_check(Property::kScrubAccurate, true);
+    if (!is_still_damaged(damage)) return;
+    findings_.record_violation(
+        Property::kScrubAccurate,
+        absl::StrCat("a scrub on n", damage.machine, " succeeds, but its record ",
+                     absl::CEscape(damage.key), " still differs"));
+  });
 }
 
 bool World::is_still_damaged(const DamagedRecord& damage) const {

@@ -30,6 +30,7 @@
 #include "sim/workload/user_workload.h"
 #include "sim/workload/workload.h"
 #include "sim/world/availability_probe.h"
+#include "sim/world/backup_drill.h"
 #include "sim/world/bucket_change_load.h"
 #include "sim/world/fault_budget.h"
 #include "sim/world/fault_injector.h"
@@ -117,7 +118,9 @@ struct WorldState {
   std::set<StoredKey> unresolved_keys_;
   std::array<uint64_t, kMarkCount> marks_{};
   std::vector<DamagedRecord> damaged_records_;
+  bool has_trusted_scrub_ = false;
   HttpClients http_{findings_};
+  SimTool scrub_tool_{trace_, now_us_};
   HostileClients hostile_clients_{scenario_.connections, findings_};
   bool obeys_health_ = false;  // the operator restarts a node only if the health check allows it
   // When the latest health check that allowed a restart was sent, and when it returned.
@@ -130,6 +133,7 @@ struct WorldState {
   PermanentFaultInjector permanent_faults_;
   OpenLoopLoad open_loop_;
   RedisLoad redis_load_;
+  BackupDrill backup_drill_;
   BucketChangeLoad bucket_changes_;
   SiteMonitor site_monitor_;
   ScriptedStepRunner scripted_steps_;

@@ -1,0 +1,62 @@
+// An operator who fills a bucket, dumps it, and loads the dump into another bucket, with the real
+// procedures of vordb-cli. A command that fails or is interrupted is resumed or repeated through
+// another node. A dump that succeeds must have every acknowledged key, and after a load that
+// succeeds, the bucket must equal the dump.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "sim/machine/sim_tool.h"
+#include "sim/scenario/scenario.h"
+#include "sim/world/fault_injector.h"
+
+namespace vordb::sim {
+
+class BackupDrill {
+ public:
+  BackupDrill(const Scenario& scenario, FaultHost& host, Chooser& chooser, Findings& findings,
+              Trace& trace, const uint64_t& now_us);
+
+  void start();
+  void poll() { tool_.poll(); }
+  // Starts no further commands, except to complete a load.
+  void wind_down() { is_winding_down_ = true; }
+  // Call once the cluster has converged.
+  void begin_audit();
+  bool is_idle() const { return !tool_.is_running(); }
+  void stop() { tool_.stop(); }
+  // Ends the checks, because stored data may have been lost.
+  void excuse() { is_excused_ = true; }
+
+ private:
+  using Contents = std::map<std::string, std::string>;  // the value of each key, as text
+
+  ChoiceStream choices() { return chooser_.stream(StreamKind::kBackup); }
+  // Runs the command through a random node of the first site.
+  bool run(const std::string& name, const std::function<bool()>& command,
+           bool may_interrupt = false);
+  bool create_bucket();
+  void write_keys();
+  bool dump();
+  void check_dump();
+  void load();
+  Contents read_copy();
+  void report(const std::string& text);
+
+  const Scenario& scenario_;
+  FaultHost& host_;
+  Chooser& chooser_;
+  Findings& findings_;
+  BucketType type_ = BucketType::kLww;
+  Contents written_;  // including the keys whose outcome is unknown
+  std::set<std::string> acknowledged_;
+  Contents dumped_;
+  bool is_loaded_ = false;
+  bool is_winding_down_ = false;
+  bool is_excused_ = false;
+  SimTool tool_;
+};
+
+}  // namespace vordb::sim
