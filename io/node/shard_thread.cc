@@ -21,13 +21,15 @@ ShardThread::ShardThread(Options options, RocksStore& store, System& system, Aud
             }),
       shard_(options_.recorder.shard, options_.node) {}
 
-absl::Status ShardThread::start(Network& network, std::function<void()> open_turn) {
+// A process that dies while it starts one shard must leave a recording of each.
+void ShardThread::attach(Network& network, std::function<void()> open_turn) {
   open_turn_ = std::move(open_turn);
   env_.emplace(Env{clock_, network, disk_, random_, telemetry_});
   if (options_.recorder.directory != nullptr)
     recorder_ = std::make_unique<FlightRecorder>(options_.recorder, shard_, *env_, logger_);
-  return shard_.start(env_for(RecordKind::kStart));
 }
+
+absl::Status ShardThread::start() { return shard_.start(env_for(RecordKind::kStart)); }
 
 absl::Status ShardThread::await_initial_writes() {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);

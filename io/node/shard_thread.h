@@ -52,7 +52,8 @@ class ShardThread final : private ShardRunner {
   const Shard& shard() const override { return shard_; }
   Telemetry& telemetry() override { return telemetry_; }
   TelemetryCounts telemetry_counts() const override { return telemetry_.counts(); }
-  absl::Status start(Network& network, std::function<void()> open_turn) override;
+  void attach(Network& network, std::function<void()> open_turn) override;
+  absl::Status start() override;
   void sample_clock() override { clock_.refresh(); }
   void submit(ClientRequest&& request) override;
   void on_message(Envelope&& envelope) override;

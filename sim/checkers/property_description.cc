@@ -173,7 +173,7 @@ const char* describe_property(Property property) {
     case Property::kLossReported:
       return "If writes were lost with a disk, the cluster reports a lost member.";
     case Property::kReadyServes:
-      return "A node that reports that it is ready serves requests. One that is shutting down does "
+      return "A node that reports that it is ready serves requests, one that is shutting down does "
              "not report it, and a slow site makes no other site unready.";
     case Property::kHealthAccurate:
       return "The health check declares a restart safe only if all members are up, settled and "

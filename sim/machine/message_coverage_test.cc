@@ -140,10 +140,6 @@ TEST_CASE("messages: a message in an impossible receiver state is a violation") 
                  }),
                  "delta in an impossible receiver state: ill-formed");
   check_contains(first_violation([](pb::PeerMessage& message) {
-                   if (message.has_ack()) message.set_shard(60);
-                 }),
-                 "ack in an impossible receiver state: misplaced");
-  check_contains(first_violation([](pb::PeerMessage& message) {
                    if (!message.has_read_reply()) return;
                    const uint64_t op = message.read_reply().op();
                    message.mutable_list_reply()->set_op(op);

@@ -127,9 +127,11 @@ class SimNode::Runner final : public ShardRunner, private Network {
   // ---- ShardRunner
   const Shard& shard() const override { return shard_; }
   Telemetry& telemetry() override { return telemetry_; }
-  absl::Status start(Network& network, std::function<void()> open_turn) override {
+  void attach(Network& network, std::function<void()> open_turn) override {
     network_ = &network;
     open_turn_ = std::move(open_turn);
+  }
+  absl::Status start() override {
     Env env = make_env();
     absl::Status status = shard_.start(env);
     if (status.ok()) report_configuration();

@@ -236,6 +236,7 @@ void HostileClients::check_flood() {
     report(Property::kConnectionLimits, absl::StrCat("keeps ", open, " connections open"));
 }
 
+// A node that has not joined a cluster rejects the client with another error.
 void HostileClients::check_intrusion() {
   for (const Connection& connection : attack_->connections) {
     const std::string& input = connection.input;
@@ -245,7 +246,7 @@ void HostileClients::check_intrusion() {
                              : attack_->protocol == Protocol::kHttp
                                  ? input.starts_with("HTTP/1.1 401")
                                  : last_response(input).error().code() == "UNAUTHENTICATED";
-    if (!is_rejected && connection.socket->node_balance())
+    if (!is_rejected && input.find("has not joined") == std::string::npos && connection.socket->node_balance())
       report(Property::kNoUnauthorizedAccess, "answers a client without a login: " + input);
   }
 }

@@ -43,12 +43,12 @@ ShardLoop::ShardLoop(const Options& options, const ShardPlatform& platform, Shar
           options.shards,
           [this](uint16_t shard, ReceivedMessage& received) { on_peer_message(shard, received); },
           [this] { end_peer_batch(); }});
+  runner_.attach(network_, [this] { open_turn(); });
 }
 
 absl::Status ShardLoop::start() {
   runner_.sample_clock();
-  if (absl::Status status = runner_.start(network_, [this] { open_turn(); }); !status.ok())
-    return status;
+  if (absl::Status status = runner_.start(); !status.ok()) return status;
   end_turn();
   schedule_tick();
   return absl::OkStatus();

@@ -22,7 +22,9 @@ class ShardRunner {
 
   // The shard sends through `network`. The runner delivers the disk's events itself, and calls
   // `open_turn` after them.
-  virtual absl::Status start(Network& network, std::function<void()> open_turn) = 0;
+  virtual void attach(Network& network, std::function<void()> open_turn) = 0;
+  // Called once all shards are attached.
+  virtual absl::Status start() = 0;
   // Called before each batch of the calls below, for a clock that is expensive to read.
   virtual void sample_clock() {}
 
