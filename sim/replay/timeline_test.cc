@@ -73,7 +73,7 @@ TEST_CASE("timeline: messages have names, and lost messages have a reason") {
   const NetworkStats& stats = run.result.network;
   CHECK(digest);
   CHECK(arrived == stats.arrived);
-    // The other counters of losses count segments, not messages.
+  // The other counters of losses count segments, not messages.
   CHECK(stats.cut_drops > 0);
   CHECK(lost > stats.random_drops);
 }

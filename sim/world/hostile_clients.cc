@@ -246,7 +246,8 @@ void HostileClients::check_intrusion() {
                              : attack_->protocol == Protocol::kHttp
                                  ? input.starts_with("HTTP/1.1 401")
                                  : last_response(input).error().code() == "UNAUTHENTICATED";
-    if (!is_rejected && input.find("has not joined") == std::string::npos && connection.socket->node_balance())
+    if (!is_rejected && input.find("has not joined") == std::string::npos &&
+        connection.socket->node_balance())
       report(Property::kNoUnauthorizedAccess, "answers a client without a login: " + input);
   }
 }

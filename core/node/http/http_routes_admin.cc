@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "core/base/host_port.h"
@@ -9,7 +10,6 @@
 #include "core/node/http/http_routes_data.h"
 #include "core/node/http/json.h"
 #include "core/node/http/static_files.h"
-#include "absl/strings/escaping.h"
 
 namespace vordb {
 namespace {
