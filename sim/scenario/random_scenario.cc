@@ -220,6 +220,8 @@ class ScenarioDrawer {
     redis = {{"clients", clients},
              {"activity_per_million", 5'000'000 * connections / (clients * duration_ms_)},
              {"flush_every_ms", pick({0, 1'000, duration_ms_ / 2, duration_ms_ / 2})}};
+    // A member that learns of a flush more than 1 s late loses the writes in between (C41).
+    if (has_slow_site_) redis["flush_every_ms"] = 0;
     if (sites_ > 1) redis["site"] = site_name(pinned_site_);
     maybe_set(8, redis, "large_key_per_million", {20'000});
     if (!chance(30)) return;

@@ -388,7 +388,8 @@ std::optional<RedisModel> RedisLoad::state_of(const RedisExchange& snapshot) con
 }
 
 void RedisLoad::begin_audit(FaultHost& host, bool is_corrupt, Findings& findings) {
-  subscribers_.check_at_end(host, findings);
+  // The other members never accept the messages of a node that serves from a backup.
+  if (!is_order_excused_) subscribers_.check_at_end(host, findings);
   contended_keys_.retire_all(findings);
   is_auditing_ = true;
   is_corrupt_ = is_corrupt;

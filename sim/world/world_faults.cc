@@ -243,8 +243,11 @@ bool World::damage_record(FaultKind kind) {
   for (const auto& [id, clock] : stored_clocks(disk)) {
     for (const SimRecord* record : stored_entries(is_lost ? disk.records() : *old, id)) {
       const SimRecord* current = find_record(disk.records(), family_of(id), record->key);
-      if (record->corruption == RecordCorruption::kNone &&
-          key_of_entry(*configuration, record->key) && (is_lost || !current || *current != *record))
+      // A database that has not been opened cannot be found by its name.
+      const std::optional<StoredKey> key = key_of_entry(*configuration, record->key);
+      if (record->corruption == RecordCorruption::kNone && key &&
+          configuration->bucket(std::string_view(key->bucket)) &&
+          (is_lost || !current || *current != *record))
         records.emplace_back(id, record);
     }
   }

@@ -92,7 +92,8 @@ void World::probe_readiness(uint32_t index, bool limits_lag) {
 void World::check_lagging_node(uint32_t index, uint64_t sent_us) {
   const uint64_t since_us = minus_or_zero(sent_us, recovery_time_us(scenario_));
   const uint32_t sites = scenario_.workload.sites;
-  if (sites < 3 || was_disturbed_since(phase_since_us_ + 1) || last_unsettled_us_ > phase_since_us_)
+  if (sites < 3 || phase_ != Phase::kLoad || was_disturbed_since(phase_since_us_ + 1) ||
+      last_unsettled_us_ > phase_since_us_)
     return;
   uint32_t slow_links = 0;
   for (uint32_t site = 0; site < sites; ++site)
