@@ -21,11 +21,11 @@ namespace {
 using redis::CommandGroup;
 using SyntaxTokens = std::span<const std::string>;
 
-// The keyless commands that are sent in another way, or not at all. A simulated connection has no
-// login, speaks only RESP2, and shares no broker or script cache with the others.
+// The keyless commands that are sent in another way, or not at all. The simulated clients speak
+// only RESP2, and must not disturb each other.
 constexpr std::string_view kSpecialCommands[] = {
-    "multi",   "exec", "discard", "eval", "eval_ro",  "evalsha",     "evalsha_ro",
-    "flushdb", "auth", "hello",   "quit", "flushall", "script|load", "script|flush"};
+    "multi", "exec",  "discard", "eval",     "eval_ro",     "evalsha",      "evalsha_ro", "flushdb",
+    "auth",  "hello", "quit",    "flushall", "script|load", "script|flush", "client|kill"};
 
 bool is_data_command(const redis::Command& command) { return command.group <= CommandGroup::kHash; }
 
