@@ -212,7 +212,7 @@ class SimNode final : private TcpMachine,
   void schedule_cpu_free();
   void dispatch(const Event& event);
   // Runs the loop's queued tasks now or a little later.
-  void after_event(uint16_t loop, bool is_arrival);
+  void after_event(uint16_t index, bool is_arrival);
   Event make_event(EventKind kind, uint16_t shard, uint64_t delay_us) const;
   void schedule_disk();
   void advance_disk();

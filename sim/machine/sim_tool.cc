@@ -169,19 +169,21 @@ std::optional<HttpResult> SimTool::send_http(const std::string& method, const st
   return result;
 }
 
-Json SimTool::call_admin(const std::string& method, const std::string& target,
-                         const std::string& body, int timeout_ms, std::string* no_response) {
+nlohmann::ordered_json SimTool::call_admin(const std::string& method, const std::string& target,
+                                           const std::string& body, int timeout_ms,
+                                           std::string* no_response) {
   const std::optional<HttpResult> result = send_http(method, target, body, timeout_ms);
   if (!result && no_response) return *no_response = "no response";
   if (!result) throw CommandError(kCliUnknown, "NO_ANSWER", "no response");
   if (result->status != 200)
     throw CommandError(kCliRejected, absl::StrCat("HTTP_", result->status), result->body);
-  return Json::parse(result->body);
+  return nlohmann::ordered_json::parse(result->body);
 }
 
-Json SimTool::try_get(const std::string& target) {
+nlohmann::ordered_json SimTool::try_get(const std::string& target) {
   const std::optional<HttpResult> result = send_http("GET", target, "", timeout_ms());
-  return result && result->status == 200 ? Json::parse(result->body) : Json();
+  return result && result->status == 200 ? nlohmann::ordered_json::parse(result->body)
+                                         : nlohmann::ordered_json();
 }
 
 std::unique_ptr<std::istream> SimTool::open(const std::string& path) {

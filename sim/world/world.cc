@@ -701,6 +701,20 @@ std::string World::status_text() const {
   return text;
 }
 
+void World::start_load() {
+  faults_->start(now_us_);
+  links_->throttle_first_site(scenario_.sites.throttled_kbit_per_s);
+  scripted_steps_.start(*this);
+  backup_drill_.start();
+  if (scenario_.redis.clients > 0) schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
+  if (bucket_changes_.is_enabled())
+    schedule_load(EventKind::kBucketChange, BucketChangeLoad::kStepUs);
+  if (scenario_.open_loop.rate > 0) {
+    open_loop_.start(chooser_.stream(StreamKind::kOpenLoop), now_us_);
+    schedule_load(EventKind::kOpenLoop, OpenLoopLoad::kStepUs);
+  }
+}
+
 void World::enter_phase(Phase phase) {
   phase_ = phase;
   phase_since_us_ = now_us_;
@@ -725,17 +739,7 @@ void World::enter_phase(Phase phase) {
     }
   } else if (phase == Phase::kLoad) {
     mode = load_mode;
-    faults_->start(now_us_);
-    links_->throttle_first_site(scenario_.sites.throttled_kbit_per_s);
-    scripted_steps_.start(*this);
-    backup_drill_.start();
-    if (scenario_.redis.clients > 0) schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
-    if (bucket_changes_.is_enabled())
-      schedule_load(EventKind::kBucketChange, BucketChangeLoad::kStepUs);
-    if (scenario_.open_loop.rate > 0) {
-      open_loop_.start(chooser_.stream(StreamKind::kOpenLoop), now_us_);
-      schedule_load(EventKind::kOpenLoop, OpenLoopLoad::kStepUs);
-    }
+    start_load();
   } else if (phase == Phase::kPermanentFaults) {
     mode = load_mode;
     permanent_faults_.start(*this, chooser_.stream(StreamKind::kPermanentFaults), now_us_);

@@ -216,6 +216,7 @@ class World : public ClientHost,
   // Returns the property that the last phase is waiting for, and the reason; empty if it is done.
   std::pair<Property, std::string> advance_probe();
   void advance_phase();
+  void start_load();
   void enter_phase(Phase phase);
   void assign_scripts(std::vector<Call> calls);
   // Each why_*() method returns the unmet condition, or an empty string if there is none.

@@ -39,6 +39,19 @@ const SimRecord* find_record(const SimRecordStore& records, Family family, std::
   return found == records.family(family).end() ? nullptr : found->get();
 }
 
+bool has_live_value(const SimRecord* record) {
+  crdt::Entry entry;
+  return record && decode_entry(record->key, record->value, &entry).ok() && !entry.live.empty() &&
+         !entry.live.back().payload.is_tombstone;
+}
+
+// Whether the record is intact, and belongs to a bucket that clients have opened.
+bool can_damage(const Configuration& configuration, const SimRecord& record) {
+  const std::optional<StoredKey> key = key_of_entry(configuration, record.key);
+  return record.corruption == RecordCorruption::kNone && key &&
+         configuration.bucket(std::string_view(key->bucket));
+}
+
 // D24 applies if every request compares two replicas. An increment builds on the record of its own
 // replica, so counters are not covered.
 bool detects_damage(const Bucket* bucket) {
@@ -243,11 +256,7 @@ bool World::damage_record(FaultKind kind) {
   for (const auto& [id, clock] : stored_clocks(disk)) {
     for (const SimRecord* record : stored_entries(is_lost ? disk.records() : *old, id)) {
       const SimRecord* current = find_record(disk.records(), family_of(id), record->key);
-      // A database that has not been opened cannot be found by its name.
-      const std::optional<StoredKey> key = key_of_entry(*configuration, record->key);
-      if (record->corruption == RecordCorruption::kNone && key &&
-          configuration->bucket(std::string_view(key->bucket)) &&
-          (is_lost || !current || *current != *record))
+      if (can_damage(*configuration, *record) && (is_lost || !current || *current != *record))
         records.emplace_back(id, record);
     }
   }
@@ -271,11 +280,8 @@ bool World::damage_record(FaultKind kind) {
   damaged_keys_[key] = must_outvote;
   // Only a later value of a register proves that the reverted one is obsolete.
   const SimRecord* current = find_record(disk.records(), family_of(placement), record.key);
-  crdt::Entry entry;
-  const bool is_superseded =
-      configuration->bucket(std::string_view(key.bucket))->config.type == BucketType::kLww &&
-      current && decode_entry(current->key, current->value, &entry).ok() && !entry.live.empty() &&
-      !entry.live.back().payload.is_tombstone;
+  const Bucket& bucket = *configuration->bucket(std::string_view(key.bucket));
+  const bool is_superseded = bucket.config.type == BucketType::kLww && has_live_value(current);
   if (!is_lost && !is_superseded) unresolved_keys_.insert(key);
   fault_history_.has_damaged_record = true;
   disk_oracle_.excuse_summaries();
@@ -289,8 +295,7 @@ bool World::damage_record(FaultKind kind) {
   disk.tamper(family_of(placement), record.key,
               is_lost ? std::nullopt : std::optional(record.value));
   // The replicas of a Redis key have summaries that may differ.
-  if (!configuration->bucket(std::string_view(key.bucket))->is_redis())
-    watch_damage(victim, placement, family_of(placement), record.key);
+  if (!bucket.is_redis()) watch_damage(victim, placement, family_of(placement), record.key);
   // The node's cache may hide the damage.
   if (choices.chance(Decision::kIsKill, 600'000))
     crash(victim, SimDiskImage::CrashKind::kKill, "crash");

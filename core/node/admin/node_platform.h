@@ -32,12 +32,15 @@ class NodePlatform {
 
   // ---- These are called on the thread of shard 0.
 
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): an override keeps it
   virtual void on_configuration(std::shared_ptr<const Configuration> /*configuration*/,
                                 NodeNumber /*node*/) {}
   virtual std::optional<int64_t> certificate_seconds_left() { return std::nullopt; }
   // Returns the body of /metrics. The platform fills in the state of its flight recorder.
-  virtual std::string render_metrics(const std::vector<ShardSample>& /*samples*/,
-                                     NodeStats /*node*/) {
+  virtual std::string render_metrics(
+      const std::vector<ShardSample>& /*samples*/,
+      // NOLINTNEXTLINE(performance-unnecessary-value-param): an override keeps it
+      NodeStats /*node*/) {
     return {};
   }
   // Saves the flight recording in a new directory. Returns false, and never calls `done`, if there
