@@ -130,6 +130,7 @@ struct OracleDispatcher::Impl {
   BucketOracle buckets;
   TimestampOracle timestamps;
   ErrorOracle errors;
+  bool has_stale_replicas = false;  // a restored disk has served
 };
 
 OracleDispatcher::OracleDispatcher(const WorkloadKeyspace& keyspace, Findings& findings,
@@ -219,6 +220,7 @@ void OracleDispatcher::on_key_loss(Step step, uint32_t bucket, uint32_t key, Key
 }
 
 void OracleDispatcher::excuse_strict_buckets() {
+  impl_->has_stale_replicas = true;
   for (uint32_t bucket = 0; bucket < impl_->context.losses.size(); ++bucket) {
     if (impl_->context.is_strict(bucket)) impl_->excuse_bucket(bucket);
   }
@@ -256,8 +258,8 @@ void OracleDispatcher::on_listing(const Call& call, const std::vector<std::strin
   // In a cluster, a listing queries one owner per partition, which may lack recent writes.
   const bool exact = impl_->context.is_single_node() || call.is_audit;
   // A dump relies on this: together, the replicas of the only site have every acknowledged write.
-  const bool is_complete =
-      exact || (call.all_replicas && !call.has_missed_replica && impl_->context.shape.sites == 1);
+  const bool is_complete = exact || (call.all_replicas && !call.has_missed_replica &&
+                                     impl_->context.shape.sites == 1 && !impl_->has_stale_replicas);
   // If the bucket is recreated between two pages, its keys map to other partitions and may repeat.
   const bool once = !impl_->buckets.may_have_changed(call);
   std::vector<bool> named(plan.keys, false);
