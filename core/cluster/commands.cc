@@ -321,7 +321,8 @@ void submit_bucket_change(BucketChange change, Context& ctx) {
   if (auto error = check_unopened_database(change, ctx))
     return respond(requester, std::move(error), ctx);
   // The client's next command may go through another node.
-  requester.waits_for_members = change.config.type == BucketType::kRedis;
+  if (change.config.type == BucketType::kRedis) requester.awaited = Requester::Awaited::kAvailable;
+  if (change.kind == BucketChange::Kind::kFlush) requester.awaited = Requester::Awaited::kAll;
   operation.bucket = std::move(change.config);
   submit_request(std::move(operation), requester, ctx);
 }

@@ -397,6 +397,17 @@ TEST_CASE("C41: a database is not replaced while a site is away") {
   CHECK(c.redis(2, "EXISTS k") == ":0\r\n");
 }
 
+TEST_CASE("C41: a flush that a member has not confirmed has an unknown outcome") {
+  Sites c("aab");
+  c.create_database();
+  c.link_filter = [&](size_t, size_t to, const pb::PeerMessage& m) {
+    return to == 2 && m.has_cluster_message() && !m.cluster_message().has_heartbeat();
+  };
+  const ClientError error = c.run(0, make_request(Operation::kRedisFlush, "", "redis-0")).error;
+  CHECK(error.outcome == Outcome::kUnknown);
+  CHECK(error.message.ends_with(": n3"));
+}
+
 TEST_CASE("C41: the commands that overlap a flush succeed") {
   for (const auto& [layout, quorum] : {std::pair{"a", 1}, {"aaa", 1}, {"aaa", 2}}) {
     Sites c(layout);

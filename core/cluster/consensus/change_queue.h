@@ -27,9 +27,11 @@ struct Requester {
   uint64_t request = 0;      // client op ID, operator request ID or joiner nonce
   uint16_t shard = 0;        // for kClient: the shard of the client's coordinator
   std::string address = {};  // for kJoiner: the address of the joining node
-  // The response waits until the other available members use the resulting configuration too.
-  bool waits_for_members = false;
-  VORDB_FIELDS(Requester, kind, request, shard, address, waits_for_members)
+  // The members that must use the resulting configuration before the response is sent. The wait is
+  // limited. If it ends early with kAll, the outcome is reported as unknown (C41).
+  enum class Awaited : uint8_t { kNone, kAvailable, kAll };
+  Awaited awaited = Awaited::kNone;
+  VORDB_FIELDS(Requester, kind, request, shard, address, awaited)
 };
 
 // The actions that the caller of ChangeQueue must perform.

@@ -22,6 +22,7 @@ namespace {
 constexpr uint64_t kMissingFeaturesLogIntervalUs = 10'000'000;
 // The longest time that a response waits for other members to use the configuration.
 constexpr uint64_t kMaxMemberWaitUs = 1'000'000;
+constexpr uint64_t kMaxFlushWaitUs = 3'000'000;
 
 void respond_to_joiner(const Requester& joiner, const std::optional<ClientError>& error,
                        Context& ctx) {
@@ -105,9 +106,23 @@ void ConfigLog::finish_leaves(Context& ctx) {
 }
 
 void ConfigLog::send_waiting_responses(Context& ctx) {
-  std::erase_if(waiting_responses_, [&](const WaitingResponse& response) {
-    if (ctx.now_us() < response.deadline_us && !ctx.liveness.is_epoch_in_use(response.epoch, ctx))
-      return false;
+  std::erase_if(waiting_responses_, [&](WaitingResponse& response) {
+    const bool needs_all = response.to.awaited == Requester::Awaited::kAll && !response.error;
+    std::string lagging;
+    for (const Member& m : ctx.config().members) {
+      const FailureDetector& detector = ctx.liveness.detector();
+      if (ctx.node.is_peer(m) && (needs_all || detector.peer_health().is_available(m.node)) &&
+          detector.health_of(m.node).epoch_in_use < response.epoch)
+        lagging += (lagging.empty() ? "" : ", ") + m.node_id;
+    }
+    if (!lagging.empty() && ctx.now_us() < response.deadline_us) return false;
+    if (!lagging.empty() && needs_all) {
+      response.error = {ErrorCode::kUnavailable, Outcome::kUnknown,
+                        "the bucket was emptied, but these members have not confirmed it, and "
+                        "lose the writes that they accept until they do: " +
+                            lagging,
+                        "repeat the command when they respond"};
+    }
     respond(response.to, response.error, ctx);
     return true;
   });
@@ -123,9 +138,12 @@ void ConfigLog::apply(ChangeEffects effects, Context& ctx) {
     ctx.log(LogLevel::kDebug, std::string(effects.internal_status.message()));
   if (effects.abandon_proposal) paxos_->abandon();
   for (ChangeEffects::Response& response : effects.responses) {
-    if (response.to.waits_for_members && ctx.config().has_database()) {
-      waiting_responses_.push_back({response.to, std::move(response.error), ctx.config().epoch,
-                                    ctx.now_us() + kMaxMemberWaitUs});
+    const bool awaits_all = response.to.awaited == Requester::Awaited::kAll;
+    if (awaits_all ||
+        (response.to.awaited == Requester::Awaited::kAvailable && ctx.config().has_database())) {
+      waiting_responses_.push_back(
+          {response.to, std::move(response.error), ctx.config().epoch,
+           ctx.now_us() + (awaits_all ? kMaxFlushWaitUs : kMaxMemberWaitUs)});
     } else {
       respond(response.to, std::move(response.error), ctx);
     }

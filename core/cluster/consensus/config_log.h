@@ -82,7 +82,7 @@ class ConfigLog {
   void check(const LocalNode& node) const;  // asserts the invariants
 
  private:
-  // See Requester::waits_for_members.
+  // See Requester::awaited.
   struct WaitingResponse {
     Requester to;
     std::optional<ClientError> error;

@@ -162,14 +162,6 @@ bool Liveness::has_majority(const Context& ctx) const {
   return has_available_majority(ctx.config(), detector_.peer_health());
 }
 
-bool Liveness::is_epoch_in_use(uint64_t epoch, const Context& ctx) const {
-  return std::all_of(
-      ctx.config().members.begin(), ctx.config().members.end(), [&](const Member& m) {
-        return !ctx.node.is_peer(m) || !detector_.peer_health().is_available(m.node) ||
-               detector_.health_of(m.node).epoch_in_use >= epoch;
-      });
-}
-
 bool Liveness::is_unresponsive(NodeNumber node, const Context& ctx) const {
   if (ctx.env.buggify(MembershipFaultPoint::kSuspectMember)) return true;
   return detector_.is_unresponsive(node, ctx.now_us(), ctx.timeouts());

@@ -68,8 +68,6 @@ class Liveness {
   }
   // Whether this node and the available members are a majority of the acceptors.
   bool has_majority(const Context& ctx) const;
-  // Whether all shards of all available members have reported `epoch` or a later one.
-  bool is_epoch_in_use(uint64_t epoch, const Context& ctx) const;
   const FailureDetector& detector() const { return detector_; }
 
  private:
