@@ -38,7 +38,11 @@ std::optional<ClientError> HomeBarrier::check_home() {
   if (state_.phase_ == HomeState::Phase::kReady) return std::nullopt;
   HomeState::Barrier& barrier = state_.barrier_;
   const uint64_t waited_us = turn.env.clock.monotonic_us() - barrier.began_us;
-  if (waited_us < turn.env.knobs.vnode.home_wait_us) return home_not_ready();
+  // Between distant zones, the probes and the fetch alone take longer than the usual wait.
+  uint64_t distance_us = 0;
+  for (const NodeNumber peer : vnode.roles.site_peers)
+    distance_us = std::max(distance_us, round_trip_us(turn.round_trips, peer));
+  if (waited_us < turn.env.knobs.vnode.home_wait_us + 3 * distance_us) return home_not_ready();
   if (lacks_only_unavailable_peers())
     return is_reconnecting() ? std::optional(home_not_ready()) : std::nullopt;
   const uint64_t timeout_us =
