@@ -16,11 +16,12 @@ constexpr uint32_t kFirstHttpClient = 1 << 22;
 }  // namespace
 
 std::string encode_http_request(const std::string& method, const std::string& target,
-                                const std::string& admin_secret, const std::string& body) {
+                                const std::string& secret, const std::string& body,
+                                std::string_view user) {
   std::string request = method + " " + target + " HTTP/1.1\r\nHost: localhost\r\n";
-  if (!admin_secret.empty()) {
+  if (!secret.empty()) {
     absl::StrAppend(&request, "Authorization: Basic ",
-                    absl::Base64Escape(std::string(kAdminName) + ":" + admin_secret), "\r\n");
+                    absl::Base64Escape(std::string(user) + ":" + secret), "\r\n");
   }
   if (!body.empty())
     absl::StrAppend(&request, "Content-Type: application/json\r\nContent-Length: ", body.size(),

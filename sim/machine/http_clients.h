@@ -18,9 +18,10 @@ struct HttpResult {
   std::string body;
 };
 
-// An empty `admin_secret` omits the credentials.
+// An empty `secret` omits the credentials.
 std::string encode_http_request(const std::string& method, const std::string& target,
-                                const std::string& admin_secret, const std::string& body = "");
+                                const std::string& secret, const std::string& body = "",
+                                std::string_view user = kAdminName);
 // Removes the first response from `input`. Returns nullopt if it is incomplete.
 std::optional<HttpResult> take_http_response(std::string* input);
 

@@ -137,6 +137,7 @@ void LinkMatrix::cut(uint32_t cause, uint32_t from, uint32_t to, uint64_t until_
   VORDB_ASSERT(cause < kMaxCutCauses, "cut cause is out of range");
   if (from == to) return;
   Link& link = at(from, to);
+  if (link.causes == 0) link.cut_since_us = now_us_;
   link.causes |= 1u << cause;
   if (until_us != 0) link.held_until_us = std::max(link.held_until_us, until_us);
 }

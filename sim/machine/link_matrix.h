@@ -17,6 +17,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "core/base/fields.h"
@@ -120,6 +121,10 @@ class LinkMatrix {
   void cut(uint32_t cause, uint32_t from, uint32_t to, uint64_t until_us);
   void heal(uint32_t cause);
   bool is_connected(uint32_t from, uint32_t to) const { return at(from, to).causes == 0; }
+  // Since when the link has been cut without interruption; nullopt if it is connected.
+  std::optional<uint64_t> cut_since_us(uint32_t from, uint32_t to) const {
+    return is_connected(from, to) ? std::nullopt : std::optional(at(from, to).cut_since_us);
+  }
   // Holds all messages of one direction until `until_us`.
   void clog(uint32_t from, uint32_t to, uint64_t until_us);
   LinkFaultRates& fault_rates(uint32_t from, uint32_t to) { return at(from, to).fault_rates; }
@@ -140,6 +145,7 @@ class LinkMatrix {
  private:
   struct Link {
     uint32_t causes = 0;  // bit set of the causes that cut the link
+    uint64_t cut_since_us = 0;
     uint64_t held_until_us = 0;
     LinkFaultRates fault_rates;
   };

@@ -28,6 +28,8 @@ constexpr int kMaxImmediateRounds = 4;
 constexpr uint64_t kOverloadDelayUs = 50'000;
 constexpr uint64_t kMaxMatchingUs = 100'000;
 constexpr uint64_t kMaxTurnUs = 40;
+constexpr uint64_t kMaxPreemptionUs = 6'000;
+constexpr uint64_t kMaxIdleBufferBytes = 128 << 10;  // of a connection
 constexpr uint64_t kMaxTickJitterUs = 5'000;
 
 SimDiskOptions disk_options(const NodeOptions& options, uint32_t machine) {
@@ -296,6 +298,10 @@ struct SimNode::Process final : System, NodePlatform {
   // Includes the CPU time of the current event, so that a slice of work can run out.
   uint64_t steady_us() override {
     charge_matching();
+    if (const uint32_t rate = node.cpu_cost_.preemption_per_million;
+        rate != 0 && node.shard_choices(0).chance(Decision::kPreempt, rate))
+      node.charge_cpu(1000 *
+                      node.shard_choices(0).below(Decision::kPreemptionTime, kMaxPreemptionUs));
     const uint64_t busy_us = std::max(node.busy_until_ns_ / 1000, node.now_us()) - node.now_us();
     return last_steady_us =
                std::max(last_steady_us, 1'000'000 + node.time_.monotonic_us() + busy_us);
@@ -314,6 +320,7 @@ struct SimNode::Process final : System, NodePlatform {
     // In units of the reserve, which is all that the health rules compare with.
     constexpr uint64_t kReserveBytes = 192 << 20;
     const bool is_full = SimDisk(node.disk_, 0).free_space() != FreeSpace::kEnough;
+    if (!is_full) node.last_free_space_us_ = node.now_us();
     return {.free_bytes = is_full ? kReserveBytes / 2 : 100 * kReserveBytes,
             .reserve_bytes = kReserveBytes};
   }
@@ -579,6 +586,23 @@ void SimNode::shut_down() {
 }
 
 bool SimNode::is_stopping() const { return is_up_ && process_->shutdown; }
+
+std::string SimNode::find_leak() const {
+  for (const Port port :
+       {Port(), Port(Protocol::kTcp), Port(Protocol::kHttp), Port(Protocol::kRedis)}) {
+    uint64_t slots = 0, admitted = 0, bytes = 0;
+    for (const auto& shard : process_->runtime->shards()) {
+      slots += shard->connection_count(port);
+      admitted += port ? shard->server(*port).admitted_count() : 0;
+      bytes += port ? shard->server(*port).held_bytes() : 0;
+    }
+    const size_t open = host_.tcp().accepted_count(number_, port);
+    if (std::max(slots, admitted) > open || bytes > open * kMaxIdleBufferBytes)
+      return absl::StrCat(name_, " has ", open, " connections on a port, but counts ",
+                          std::max(slots, admitted), " and ", bytes, " bytes");
+  }
+  return "";
+}
 
 bool SimNode::has_open_requests() const { return process_->open_requests != 0; }
 

@@ -164,6 +164,8 @@ class SimNode final : private TcpMachine,
   const std::vector<Shard>& shards() const { return shards_; }
   // Replaces each shard with the result of encoding and decoding its checkpoint.
   void reload_shards();
+  // Names a resource that the process holds for more connections than are open; empty if none.
+  std::string find_leak() const;
   bool has_open_requests() const;  // the node must be up
   bool is_idle() const;            // true if every shard is idle
   uint64_t paused_until_us() const { return paused_until_us_; }
@@ -172,6 +174,8 @@ class SimNode final : private TcpMachine,
   uint64_t cpu_us() const { return cpu_ns_ / 1000; }
   // When the node last had more requests than it admits at once, or a backlog for its CPU.
   uint64_t last_overloaded_us() const { return last_overloaded_us_; }
+  // When the process last found enough free space on its disk.
+  uint64_t last_free_space_us() const { return last_free_space_us_; }
   // How long the oldest event in the run queue has waited.
   uint64_t run_queue_delay_us() const {
     return run_queue_.empty() ? 0 : now_us() - run_queue_.front().time_us;
@@ -240,6 +244,7 @@ class SimNode final : private TcpMachine,
   uint64_t busy_until_ns_ = 0;
   uint64_t cpu_ns_ = 0;
   uint64_t last_overloaded_us_ = 0;
+  uint64_t last_free_space_us_ = 0;
   uint64_t booted_at_us_ = 0;
   uint64_t boot_count_ = 0;
   uint32_t start_id_ = 0;

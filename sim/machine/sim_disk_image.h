@@ -118,6 +118,9 @@ class SimDiskImage {
   uint64_t capacity() const { return capacity_bytes_; }
   // The free space with this much data.
   FreeSpace space_with(uint64_t used_bytes) const;
+  bool is_full() const {
+    return space_ != SpaceLevel::kSufficient || space_with(records_.bytes()) != FreeSpace::kEnough;
+  }
   // When the data last exceeded the space outside the reserve; 0: never.
   uint64_t last_filled_us() const { return last_filled_us_; }
   // True if the store has detected corruption by itself; the value of Disk::has_corruption().

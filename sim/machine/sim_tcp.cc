@@ -55,6 +55,7 @@ struct SimTcp::Connection {
   size_t window = kWindowBytes;
   bool is_fragmented = false;
   bool is_accepted = false;
+  Port port;
   std::string address;  // that a node connects to
 
   // The remaining fields are for a connection whose end 0 is a client.
@@ -194,6 +195,7 @@ class SimTcp::Client final : public ClientSocket {
     ref_.connection->output += bytes;
     tcp_.advance_write(ref_);
   }
+  size_t unsent_bytes() const override { return ref_.connection->output.size(); }
   std::optional<int64_t> node_balance() const override {
     const End& node = ref_.peer().end();
     return node.is_closed || node.has_sent_end ? std::nullopt : std::optional(node.balance);
@@ -269,9 +271,17 @@ std::unique_ptr<ClientSocket> SimTcp::connect(uint32_t client, uint32_t machine,
   const Ref ref = open(machine, machine, client);
   ref.connection->observer = std::move(observer);
   ref.connection->has_lane = has_lane;
+  ref.connection->port = protocol;
   bind(ref.peer(), *loop);
   node.adopt(*loop, protocol, std::make_unique<NodeStream>(*this, machine, *loop, ref.peer()));
   return std::make_unique<Client>(*this, ref);
+}
+
+size_t SimTcp::accepted_count(uint32_t machine, Port port) const {
+  return size_t(std::ranges::count_if(open_ends_, [&](const auto& row) {
+    const Ref& ref = row.second;
+    return ref.side == 1 && ref.end().machine == machine && ref.connection->port == port;
+  }));
 }
 
 void SimTcp::start_connect(const Ref& ref) {

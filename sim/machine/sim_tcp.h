@@ -49,6 +49,7 @@ class ClientSocket {
   virtual ~ClientSocket() = default;
   // Never blocks: bytes that exceed the window wait in the client.
   virtual void send(std::string_view bytes) = 0;
+  virtual size_t unsent_bytes() const = 0;
   // For oracles: the bytes that the node has read minus those that it has written. Nullopt once it
   // has stopped writing.
   virtual std::optional<int64_t> node_balance() const = 0;
@@ -100,6 +101,8 @@ class SimTcp {
   // The number of the event that sent the latest data to arrive from one machine at another.
   uint64_t last_sender_event(uint32_t from, uint32_t to) const;
 
+  // The connections that the machine has accepted at this port, and has not closed.
+  size_t accepted_count(uint32_t machine, Port port) const;
   // When a connection last broke such that its writer will never get a reset; 0: never.
   uint64_t last_silenced_us() const { return last_silenced_us_; }
 

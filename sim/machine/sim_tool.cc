@@ -115,18 +115,17 @@ void SimTool::sleep_ms(uint64_t duration_ms) {
 
 bool SimTool::try_command(const std::string& name, const std::function<bool()>& command) {
   inform(absl::StrCat(name, " through n", node_->number()));
-  std::string outcome;
   try {
-    outcome = command() ? "ok" : "incomplete";
+    outcome_ = command() ? "ok" : "incomplete";
   } catch (const CommandError& error) {
-    outcome = error.code + ": " + error.what();
+    outcome_ = error.code + ": " + error.what();
   } catch (const ToolInterrupted&) {
-    outcome = "interrupted";
+    outcome_ = "interrupted";
   }
   waits_until_interrupt_ = 0;
   is_reset_due_ = false;
-  inform(name + ": " + outcome);
-  return outcome == "ok";
+  inform(name + ": " + outcome_);
+  return outcome_ == "ok";
 }
 
 void SimTool::inform(const std::string& text) {

@@ -28,11 +28,12 @@ class SimTool final : public ToolEnv {
 
   // ---- For the procedure
   void select(SimNode& node) { node_ = &node; }
+  const SimNode& node() const { return *node_; }
   // Runs a command of vordb-cli. Returns false if it fails.
   bool try_command(const std::string& name, const std::function<bool()>& command);
+  const std::string& last_outcome() const { return outcome_; }  // such as "ok", or the error
   // Disturbs the `count`th next wait of the command. With `is_reset`, the next response is lost
-  // with
-  // its connection. Otherwise the command ends, as with Ctrl-C.
+  // with its connection. Otherwise the command ends, as with Ctrl-C.
   void interrupt_after(uint64_t count, bool is_reset) {
     waits_until_interrupt_ = count;
     is_interrupt_reset_ = is_reset;
@@ -71,6 +72,7 @@ class SimTool final : public ToolEnv {
   const uint64_t& now_us_;
   SimNode* node_ = nullptr;
   std::map<std::string, std::string> files_;
+  std::string outcome_;
   uint64_t waits_until_interrupt_ = 0;
   bool is_interrupt_reset_ = false;
   bool is_reset_due_ = false;

@@ -81,6 +81,8 @@ enum class Decision : uint8_t {
   kTickDelay,  // jitter of the periodic timer
   kEndTurnImmediately,
   kTurnLength,
+  kPreempt,  // the thread loses the CPU
+  kPreemptionTime,
   kLocalDelay,       // delay of a message between two shards of one node
   kCompletionDelay,  // delay until a shard learns that a disk operation has completed
   kNodeRandom,       // a random number that the production code requested

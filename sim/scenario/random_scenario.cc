@@ -35,7 +35,8 @@ class ScenarioDrawer {
     draw_redis();
     // The largest drill spans two pages, which a throttled handoff would take too long to copy.
     const uint64_t most_keys = json_["node"].value("handoff_bytes_per_s", 0) == 0 ? 1'100 : 40;
-    maybe_set(15, json_, "backup_keys", {10, 10, 40, 40, most_keys});
+    maybe_set(20, json_, "backup_keys",
+              {10, 10, 40, std::min<uint64_t>(most_keys, 100), most_keys});
     draw_connections();
     draw_faults();
     return json_.dump();
@@ -103,6 +104,9 @@ class ScenarioDrawer {
     maybe_set(60, node, "cache_bytes", {0, 2'048, 65'536});
     maybe_set(80, node, "sync_interval_ms", {100, 200, 200, 500});
     maybe_set(80, node, "ring_gossip_interval_ms", {500, 500, 1'000, 2'500});
+    // Distant zones would suspect each other after every restart.
+    if (sites_ == 1 && node.value("ring_gossip_interval_ms", 0u) < 12 * round_trip_ms_)
+      node.erase("ring_gossip_interval_ms");
     maybe_set(60, node, "scrub_interval_ms", {0, 1'000, 5'000});
     maybe_set(92, node, "ttl_sweep_interval_ms", {100, 500, 2'000});
     if (chance(60)) {
@@ -220,8 +224,6 @@ class ScenarioDrawer {
     redis = {{"clients", clients},
              {"activity_per_million", 5'000'000 * connections / (clients * duration_ms_)},
              {"flush_every_ms", pick({0, 1'000, duration_ms_ / 2, duration_ms_ / 2})}};
-    // A member that learns of a flush more than 1 s late loses the writes in between (C41).
-    if (has_slow_site_) redis["flush_every_ms"] = 0;
     if (sites_ > 1) redis["site"] = site_name(pinned_site_);
     maybe_set(8, redis, "large_key_per_million", {20'000});
     if (!chance(30)) return;
@@ -233,12 +235,13 @@ class ScenarioDrawer {
   void draw_connections() {
     Json& json = json_["connections"] = Json::object();
     maybe_set(30, json, "shutdown_delay_ms", {300, 1'500});
-    if (is_planned_ || !chance(20)) return;
+    if (is_planned_ || !chance(json_["clients"].contains("users") ? 60 : 20)) return;
     json["attack_per_million"] = pick({100'000, 500'000});
     maybe_set(50, json, "max_connections", {40 * json_["node"]["shards"].get<uint64_t>()});
     maybe_set(60, json, "max_held_bytes", {300'000});
     maybe_set(50, json, "idle_timeout_ms", {2'000});
     json_["cost"]["match_step_ns"] = 25;
+    maybe_set(50, json_["cost"], "preemption_per_million", {2'000, 10'000});
   }
 
   bool is_possible(FaultKind kind) const {

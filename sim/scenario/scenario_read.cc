@@ -125,6 +125,7 @@ void read_cost(const Json& json, CpuCost& cost) {
   read_number(json, "byte_ns", cost.byte_ns);
   read_number(json, "message_us", cost.message_us);
   read_number(json, "match_step_ns", cost.match_step_ns);
+  read_number(json, "preemption_per_million", cost.preemption_per_million);
   read_number(json, "script_step_us", cost.script_step_us);
 }
 

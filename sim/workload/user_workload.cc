@@ -32,6 +32,11 @@ std::optional<Credentials> UserWorkload::credentials_of(UserId user) const {
                             : credentials_.at(user);
 }
 
+bool UserWorkload::was_granted(UserId user, Permission permission) const {
+  return user == kAdminUser || (granted_.at(credentials_.at(user).user) &
+                                (bit_of(permission) | bit_of(Permission::kAdmin))) != 0;
+}
+
 Grant UserWorkload::pick_grant(const ChoiceStream& choices) const {
   constexpr uint32_t kRead = bit_of(Permission::kRead), kWrite = bit_of(Permission::kWrite),
                      kBuckets = bit_of(Permission::kBuckets);
@@ -68,7 +73,8 @@ ClusterChange UserWorkload::next_change(const Configuration& configuration,
     secrets_[change.secret_hash] = secret;
   }
   if (change.kind == Kind::kCreate || change.kind == Kind::kGrant) {
-    for (int i = 0; i < 2; ++i) change.grants.push_back(pick_grant(choices));
+    for (int i = 0; i < 2; ++i)
+      granted_[change.name] |= change.grants.emplace_back(pick_grant(choices)).permissions;
   }
   if (change.kind == Kind::kRevoke) {
     Grant held = user->grants[size_t(choices.below(Decision::kGrant, user->grants.size()))];

@@ -31,6 +31,8 @@ class UserWorkload {
   UserId pick_user(const ChoiceStream& choices) const;
   // Nullopt for kNoUser, and if authentication is disabled.
   std::optional<Credentials> credentials_of(UserId user) const;
+  // Whether any change so far has asked to give a user of this name the permission, or admin.
+  bool was_granted(UserId user, Permission permission) const;
   // Returns a change that is valid in `configuration`. The cluster may still reject the change if
   // it conflicts with a concurrent change or if `configuration` is stale.
   ClusterChange next_change(const Configuration& configuration, const ChoiceStream& choices);
@@ -44,6 +46,7 @@ class UserWorkload {
   std::vector<UserId> all_users_ = {kNoUser};   // ascending
   std::map<std::string, std::string> secrets_;  // by hash
   std::map<UserId, Credentials> credentials_;
+  std::map<std::string, uint32_t> granted_;  // permissions, by name
   uint64_t change_count_ = 0;
 };
 

@@ -1,10 +1,14 @@
 #include "sim/world/backup_drill.h"
 
+#include <algorithm>
 #include <istream>
 #include <sstream>
 
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "core/tool/dump.h"
 #include "core/tool/dump_file.h"
 #include "core/tool/load.h"
@@ -21,43 +25,59 @@ constexpr char kStateFile[] = "dump.load-state";
 constexpr int kDrillRetrySeconds = 5;
 constexpr int kMaxFinalAttempts = 2;
 constexpr uint64_t kDrillPauseMs = 500;
+constexpr uint32_t kDrillTtlSeconds = 86'400;
+constexpr uint32_t kItemsPerRequest = 550;  // two requests exceed a page of the dump
 
-pb::Request redis_command(const char* bucket, const RedisCommand& command) {
+pb::Request redis_request(const char* bucket, const std::vector<RedisCommand>& commands) {
   pb::Request request;
   request.mutable_redis()->set_bucket(bucket);
-  request.mutable_redis()->set_key(command[1]);
-  request.mutable_redis()->set_commands(to_resp(command));
+  request.mutable_redis()->set_key(commands[0][1]);
+  for (const RedisCommand& command : commands)
+    *request.mutable_redis()->mutable_commands() += to_resp(command);
   return request;
 }
 
-pb::Request write_request(BucketType type, const std::string& key, uint32_t value) {
-  if (type == BucketType::kRedis)
-    return redis_command(kSavedBucket, {"SET", key, std::to_string(value)});
+pb::Request native_write(BucketType type, const std::string& key,
+                         const std::vector<std::string>& items, uint64_t expires_at) {
   pb::Request request;
   const auto address = [&](auto* body) {
     body->set_bucket(kSavedBucket);
     body->set_key(key);
+    body->set_expires_at(expires_at);
     return body;
   };
   if (type == BucketType::kLww) {
-    address(request.mutable_put())->set_value(std::to_string(value));
+    address(request.mutable_put())->set_value(items[0]);
   } else if (type == BucketType::kOrswot) {
-    address(request.mutable_set_add())->set_element(std::to_string(value));
+    address(request.mutable_set_add())->mutable_elements()->Add(items.begin(), items.end());
   } else {
-    address(request.mutable_counter_increment())->set_amount(value);
+    address(request.mutable_counter_increment())->set_amount(std::stoi(items[0]));
   }
   return request;
 }
 
-// Empty if the key does not exist.
-std::string text_of(BucketType type, const pb::Response& response) {
-  if (type == BucketType::kRedis)
-    return RedisValue::parse(response.value().value()).value_or(RedisValue()).text;
-  if (response.has_counter_value()) return std::to_string(response.counter_value().value());
-  return response.value().value() + absl::StrJoin(response.set_members().members(), ",");
+// The number of a Redis key determines its type: a set, a hash or a string.
+constexpr const char* kDrillWrites[] = {"SET", "SADD", "HSET"};
+constexpr const char* kDrillReads[] = {"GET", "SMEMBERS", "HGETALL"};
+size_t redis_type_of(const std::string& key) { return std::stoul(key.substr(1)) % 3; }
+
+pb::Request redis_write(const std::string& key, const std::vector<std::string>& items,
+                        uint64_t expires_at) {
+  std::vector<RedisCommand> commands = {{kDrillWrites[redis_type_of(key)], key}};
+  for (const std::string& item : items) {
+    for (const auto part : absl::StrSplit(item, '=')) commands[0].emplace_back(part);
+  }
+  if (expires_at != 0) commands.push_back({"PEXPIREAT", key, std::to_string(expires_at)});
+  return redis_request(kSavedBucket, commands);
 }
 
 }  // namespace
+
+std::string BackupDrill::Value::describe() const {
+  return absl::StrCat(items.size() > 3 ? absl::StrCat(items.size(), " items")
+                                       : "'" + absl::StrJoin(items, ",") + "'",
+                      expires_at == 0 ? "" : absl::StrCat(" until ", expires_at));
+}
 
 BackupDrill::BackupDrill(const Scenario& scenario, FaultHost& host, Chooser& chooser,
                          Findings& findings, Trace& trace, const uint64_t& now_us)
@@ -73,15 +93,19 @@ void BackupDrill::start() {
   constexpr BucketType kTypes[] = {BucketType::kLww, BucketType::kOrswot, BucketType::kRedis,
                                    BucketType::kPnCounter, BucketType::kPnCounter};
   type_ = kTypes[choices().below(Decision::kBucket, std::size(kTypes))];
+  has_ttl_ = choices().chance(Decision::kOperation, 500'000);
   tool_.start([this] {
     while (!run("bucket create", [this] { return create_bucket(); })) {
       if (is_winding_down_) return;
     }
     tool_.sleep_ms(choices().below(Decision::kThinkTime, scenario_.duration_ms / 2));
     write_keys();
-    if (!dump()) return;
-    check_dump();
-    load();
+    for (bool resumes = false; !is_winding_down_ && !dump(resumes);)
+      resumes = !resumes && tool_.exists(StagedOutput::partial_path(kDumpFile));
+    for (int final_attempts = 0; is_dumped_ && !is_loaded_ && final_attempts < kMaxFinalAttempts;) {
+      final_attempts += is_winding_down_;
+      load(tool_.exists(kStateFile) && choices().chance(Decision::kOperation, 750'000));
+    }
   });
 }
 
@@ -89,7 +113,7 @@ bool BackupDrill::run(const std::string& name, const std::function<bool()>& comm
                       bool may_interrupt) {
   std::vector<uint32_t> machines = host_.machines_in_service();
   std::erase_if(machines, [&](uint32_t machine) {
-    return machine % scenario_.workload.sites != 0 || !host_.accepts_clients(machine) ||
+    return machine % scenario_.workload.sites != site_ || !host_.accepts_clients(machine) ||
            !host_.machine(machine).is_up();
   });
   if (!machines.empty()) {
@@ -109,50 +133,95 @@ bool BackupDrill::create_bucket() {
   pb::BucketConfig& config = *request.mutable_create_bucket()->mutable_config();
   config.set_name(kSavedBucket);
   config.set_type(to_string(type_));
-  config.set_ttl_seconds(0);
+  config.set_ttl_seconds(has_ttl_ && type_ != BucketType::kRedis ? kDrillTtlSeconds : 0);
   return !BulkClient(tool_, kDrillRetrySeconds).call(request).has_error();
+}
+
+// In a larger drill, the first set and the first hash need two requests.
+std::vector<pb::Request> BackupDrill::plan_key(uint32_t number) {
+  const std::string key = absl::StrCat("k", number);
+  const bool is_redis = type_ == BucketType::kRedis;
+  const bool is_hash = is_redis && redis_type_of(key) == 2;
+  const bool has_items = type_ == BucketType::kOrswot || (is_redis && redis_type_of(key) != 0);
+  const bool is_large = has_items && scenario_.backup_keys >= 100 && number <= 1u + is_redis;
+  Value& value = written_[key];
+  if (has_ttl_ && (!is_redis || number % 2 == 1))
+    value.expires_at = tool_.wall_ms() + 500 * kDrillTtlSeconds + number;
+  std::vector<pb::Request> requests;
+  while (requests.size() < 1u + is_large) {
+    std::vector<std::string> items(is_large ? kItemsPerRequest : 1 + has_items);
+    for (std::string& item : items) {
+      item = absl::StrCat(number + value.items.size(), is_hash ? "=" + key : "");
+      value.items.insert(item);
+    }
+    requests.push_back(is_redis ? redis_write(key, items, value.expires_at)
+                                : native_write(type_, key, items, value.expires_at));
+  }
+  return requests;
 }
 
 // Each key is written at most once, in batches through different nodes.
 void BackupDrill::write_keys() {
-  const uint32_t batch_size = scenario_.backup_keys / 4 + 1;
   while (written_.size() < scenario_.backup_keys && !is_winding_down_) {
     run("writes", [&] {
       const auto channel = tool_.connect();
       if (!channel.ok()) return false;
-      const auto first = uint32_t(written_.size() + 1);
-      for (uint32_t value = first; value < first + batch_size; ++value) {
-        written_[absl::StrCat("k", value)] = std::to_string(value);
-        (*channel)->queue(write_request(type_, absl::StrCat("k", value), value));
+      std::vector<std::pair<std::string, size_t>> batch;  // each key and its number of requests
+      while (batch.size() <= scenario_.backup_keys / 4) {
+        const std::vector<pb::Request> requests = plan_key(uint32_t(written_.size() + 1));
+        for (const pb::Request& request : requests) (*channel)->queue(request);
+        batch.emplace_back(absl::StrCat("k", written_.size()), requests.size());
       }
-      pb::Response response;
-      absl::Status status = (*channel)->flush();
-      for (uint32_t value = first; value < first + batch_size && status.ok(); ++value) {
-        status = (*channel)->receive(&response);
-        if (status.ok() && !response.has_error() && !response.value().value().starts_with('-'))
-          acknowledged_.insert(absl::StrCat("k", value));
+      if (!(*channel)->flush().ok()) return false;
+      for (auto [key, unacknowledged] : batch) {
+        for (size_t left = unacknowledged; left > 0; --left) {
+          pb::Response response;
+          if (!(*channel)->receive(&response).ok()) return false;
+          unacknowledged -= !response.has_error() && !response.value().value().starts_with('-');
+        }
+        if (unacknowledged == 0) acknowledged_.insert(key);
       }
-      return status.ok();
+      return true;
     });
   }
 }
 
-bool BackupDrill::dump() {
+// The machines of the first site that are down and own a partition, each with its start ID.
+std::set<std::pair<uint32_t, uint32_t>> BackupDrill::stopped_owners() {
+  std::set<std::pair<uint32_t, uint32_t>> owners;
+  if (!tool_.node().is_up()) return owners;
+  const Shard& shard = tool_.node().shards()[0];
+  const Configuration& configuration = *shard.configuration();
+  for (uint32_t partition = 0; partition < configuration.ring_size; ++partition) {
+    for (const NodeNumber owner :
+         configuration.owners({scenario_.node.replication_n, uint16_t(partition)},
+                              configuration.site_of(shard.node()))) {
+      const SimNode& machine =
+          host_.machine(uint32_t(std::stoul(configuration.member(owner)->node_id.substr(1))));
+      if (!machine.is_up()) owners.emplace(machine.number(), machine.start_id());
+    }
+  }
+  return owners;
+}
+
+bool BackupDrill::dump(bool resumes) {
   DumpArguments arguments;
   arguments.retry_seconds = kDrillRetrySeconds;
   arguments.buckets = {kSavedBucket};
   arguments.output = kDumpFile;
+  arguments.resume = resumes;
+  tool_.remove(kDumpFile);
   const auto command = [&] {
+    const auto stopped = stopped_owners();
     std::ostringstream unused;
-    return dump_cluster(tool_, arguments, unused).is_complete;
+    if (!dump_cluster(tool_, arguments, unused).is_complete) return false;
+    if (!resumes && !is_excused_ && !stopped.empty() && stopped == stopped_owners())
+      report(absl::StrCat("a dump is complete without n", stopped.begin()->first));
+    return true;
   };
-  while (!is_winding_down_) {
-    if (run(arguments.resume ? "dump --resume" : "dump", command, /*may_interrupt=*/true))
-      return true;
-    tool_.remove(kDumpFile);
-    arguments.resume = !arguments.resume && tool_.exists(StagedOutput::partial_path(kDumpFile));
-  }
-  return false;
+  is_dumped_ = run(resumes ? "dump --resume" : "dump", command, /*may_interrupt=*/true);
+  if (is_dumped_) check_dump();
+  return is_dumped_;
 }
 
 void BackupDrill::check_dump() {
@@ -160,55 +229,67 @@ void BackupDrill::check_dump() {
   DumpReader reader(*file);
   for (pb::DumpFrame frame; reader.next(&frame);) {
     for (const pb::DumpRecord& record : frame.data().records()) {
-      // A repeated record makes the text too long.
-      dumped_[record.key()] += record.has_counter()
-                                   ? std::to_string(record.counter())
-                                   : record.value() + absl::StrJoin(record.elements(), ",");
+      Value& value = dumped_[record.key()];
+      if (record.has_counter()) value.items.insert(std::to_string(record.counter()));
+      if (record.has_value()) value.items.insert(record.value());
+      value.items.insert(record.elements().begin(), record.elements().end());
+      for (const pb::DumpField& field : record.fields())
+        value.items.insert(field.name() + "=" + field.value());
+      value.expires_at = record.expires_at();
     }
   }
   if (is_excused_) return findings_.record_excuse(Property::kBackupComplete);
   findings_.record_check(Property::kBackupComplete, !acknowledged_.empty());
-  for (const std::string& key : acknowledged_) {
-    if (!dumped_.contains(key)) return report("a complete dump lacks the acknowledged key " + key);
+  for (const auto& [key, value] : dumped_) {
+    const Value& written = written_[key];
+    if (value.expires_at == written.expires_at && std::ranges::includes(written.items, value.items))
+      continue;
+    return report(absl::StrCat("a complete dump has ", key, " = ", value.describe(), " instead of ",
+                               written.describe()));
   }
-  for (const auto& [key, text] : dumped_) {
-    if (written_[key] != text)
-      return report(
-          absl::StrCat("a complete dump has ", key, " = ", text, " instead of ", written_[key]));
+  for (const std::string& key : acknowledged_) {
+    if (!dumped_.contains(key) || dumped_[key] != written_[key])
+      return report("a complete dump lacks acknowledged data of the key " + key);
   }
 }
 
-void BackupDrill::load() {
+bool BackupDrill::load(bool resumes) {
   LoadArguments arguments;
   arguments.retry_seconds = kDrillRetrySeconds;
   arguments.buckets = {kSavedBucket};
   arguments.into = kCopyBucket;
   arguments.state_file = kStateFile;
+  arguments.resume = resumes;
+  const bool is_first = load_attempts_++ == 0;
+  arguments.replace = !resumes && !is_first;
   const auto command = [&] {
     return load_dump(tool_, arguments, *tool_.open(kDumpFile)).is_complete;
   };
-  for (int final_attempts = 0; final_attempts < kMaxFinalAttempts && !is_loaded_;) {
-    final_attempts += is_winding_down_;
-    is_loaded_ = run(arguments.resume    ? "load --resume"
-                     : arguments.replace ? "load --replace"
-                                         : "load",
-                     command, /*may_interrupt=*/true);
-    arguments.resume = tool_.exists(kStateFile) && choices().chance(Decision::kOperation, 750'000);
-    arguments.replace = !arguments.resume;
-  }
+  is_loaded_ = run(resumes    ? "load --resume"
+                   : is_first ? "load"
+                              : "load --replace",
+                   command,
+                   /*may_interrupt=*/true);
+  // The requests of an earlier attempt may still be in flight.
+  if (is_first && !is_excused_ && absl::StrContains(tool_.last_outcome(), "another client"))
+    report("the only load failed with " + tool_.last_outcome());
+  return is_loaded_;
 }
 
-void BackupDrill::begin_audit() {
-  if (!is_loaded_) return;
+void BackupDrill::begin_audit(bool is_healthy) {
+  site_ = host_.machines_in_service()[0] % scenario_.workload.sites;
+  if (written_.empty()) return;
   if (is_excused_) return findings_.record_excuse(Property::kBackupComplete);
-  tool_.start([this] {
+  tool_.start([this, is_healthy] {
+    if (is_healthy && !((is_dumped_ || dump(false)) && (is_loaded_ || load(false))))
+      return report("in a recovered cluster, a dump or load failed with " + tool_.last_outcome());
     Contents copy;
-    if (!run("reads", [&] { return !(copy = read_copy()).empty(); })) return;
+    if (!is_loaded_ || !run("reads", [&] { return !(copy = read_copy()).empty(); })) return;
     findings_.record_check(Property::kBackupComplete, !dumped_.empty());
-    for (const auto& [key, text] : copy) {
-      if (text != dumped_[key])
-        return report(absl::StrCat("after a complete load, ", key, " is '", text, "' instead of '",
-                                   dumped_[key], "'"));
+    for (const auto& [key, value] : copy) {
+      if (value != dumped_[key])
+        return report(absl::StrCat("after a complete load, ", key, " is ", value.describe(),
+                                   " instead of ", dumped_[key].describe()));
     }
   });
 }
@@ -216,17 +297,36 @@ void BackupDrill::begin_audit() {
 BackupDrill::Contents BackupDrill::read_copy() {
   std::vector<std::string> keys;
   std::vector<pb::Request> requests;
-  for (const auto& [key, text] : written_) {
+  for (const auto& [key, value] : written_) {
     keys.push_back(key);
-    requests.push_back(type_ == BucketType::kRedis ? redis_command(kCopyBucket, {"GET", key})
-                                                   : read_all_replicas(kCopyBucket, key));
+    requests.push_back(type_ != BucketType::kRedis
+                           ? read_all_replicas(kCopyBucket, key)
+                           : redis_request(kCopyBucket, {{kDrillReads[redis_type_of(key)], key},
+                                                         {"PEXPIRETIME", key}}));
   }
   Contents copy;
-  BulkClient(tool_, kDrillRetrySeconds)
-      .run(requests, [&](size_t index, const pb::Response& response) {
-        copy[keys[index]] =
-            response.has_error() ? response.error().message() : text_of(type_, response);
-      });
+  const auto take = [&](size_t index, const pb::Response& response) {
+    Value& value = copy[keys[index]];
+    if (response.has_error()) return void(value.items.insert(response.error().message()));
+    std::string text = response.value().value();
+    if (type_ == BucketType::kRedis) {
+      const RedisValue reply = RedisValue::take(&text).value_or(RedisValue());
+      if (!reply.text.empty()) value.items.insert(reply.text);
+      const bool is_hash = redis_type_of(keys[index]) == 2;
+      for (size_t i = 0; i + is_hash < reply.items.size(); i += 1 + is_hash)
+        value.items.insert(reply.items[i].text + (is_hash ? "=" + reply.items[i + 1].text : ""));
+      if (!absl::SimpleAtoi(RedisValue::take(&text).value_or(RedisValue()).text, &value.expires_at))
+        value.expires_at = 0;
+      return;
+    }
+    if (response.has_counter_value()) text = std::to_string(response.counter_value().value());
+    if (!text.empty()) value.items.insert(text);
+    value.items.insert(response.set_members().members().begin(),
+                       response.set_members().members().end());
+    value.expires_at = response.value().expires_at() + response.counter_value().expires_at() +
+                       response.set_members().expires_at();
+  };
+  BulkClient(tool_, kDrillRetrySeconds).run(requests, take);
   return copy;
 }
 

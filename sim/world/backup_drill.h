@@ -1,7 +1,7 @@
 // An operator who fills a bucket, dumps it, and loads the dump into another bucket, with the real
 // procedures of vordb-cli. A command that fails or is interrupted is resumed or repeated through
 // another node. A dump that succeeds must have every acknowledged key, and after a load that
-// succeeds, the bucket must equal the dump.
+// succeeds, the bucket must equal the dump. In a recovered cluster, both must succeed.
 #pragma once
 
 #include <map>
@@ -23,25 +23,34 @@ class BackupDrill {
   void poll() { tool_.poll(); }
   // Starts no further commands, except to complete a load.
   void wind_down() { is_winding_down_ = true; }
-  // Call once the cluster has converged.
-  void begin_audit();
+  // Call once the cluster has converged. With `is_healthy`, nothing keeps a command from
+  // succeeding.
+  void begin_audit(bool is_healthy);
   bool is_idle() const { return !tool_.is_running(); }
   void stop() { tool_.stop(); }
   // Ends the checks, because stored data may have been lost.
   void excuse() { is_excused_ = true; }
 
  private:
-  using Contents = std::map<std::string, std::string>;  // the value of each key, as text
+  struct Value {
+    std::multiset<std::string> items;  // one value or count, the members, or each "field=value"
+    uint64_t expires_at = 0;
+    bool operator==(const Value&) const = default;
+    std::string describe() const;
+  };
+  using Contents = std::map<std::string, Value>;
 
   ChoiceStream choices() { return chooser_.stream(StreamKind::kBackup); }
-  // Runs the command through a random node of the first site.
+  // Runs the command through a random node of `site_`.
   bool run(const std::string& name, const std::function<bool()>& command,
            bool may_interrupt = false);
   bool create_bucket();
+  std::vector<pb::Request> plan_key(uint32_t number);
   void write_keys();
-  bool dump();
+  bool dump(bool resumes);
+  std::set<std::pair<uint32_t, uint32_t>> stopped_owners();
   void check_dump();
-  void load();
+  bool load(bool resumes);
   Contents read_copy();
   void report(const std::string& text);
 
@@ -53,8 +62,12 @@ class BackupDrill {
   Contents written_;  // including the keys whose outcome is unknown
   std::set<std::string> acknowledged_;
   Contents dumped_;
+  bool has_ttl_ = false;
+  bool is_dumped_ = false;
+  uint32_t load_attempts_ = 0;
   bool is_loaded_ = false;
   bool is_winding_down_ = false;
+  uint32_t site_ = 0;  // another one in the audit, if that has been removed
   bool is_excused_ = false;
   SimTool tool_;
 };

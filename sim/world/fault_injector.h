@@ -46,6 +46,9 @@ class FaultHost {
   virtual SimNode& machine(uint32_t index) = 0;
   virtual LinkMatrix& links() = 0;
   virtual ClockBounds clock_bounds() const = 0;
+  virtual SimTcp& tcp() = 0;
+  // Whether hostile clients have just had all connections or buffer memory of a node.
+  virtual bool is_flooded() const = 0;
   // Schedules the start of a fault, or its end if `is_end` is set.
   virtual void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool is_end) = 0;
   virtual void crash(uint32_t machine, SimDiskImage::CrashKind kind, const char* reason) = 0;

@@ -19,11 +19,25 @@ constexpr uint32_t kMaxAttackSteps = 60;
 constexpr uint32_t kMaxFloodedLimit = 400;
 constexpr uint64_t kMaxAwaitedTimeoutMs = 5'000;
 constexpr size_t kHoardedBytes = 250'000;
+constexpr size_t kHoarders = 20;
 constexpr size_t kEchoes = 100;
 constexpr size_t kEchoBytes = 8'000;
 constexpr uint32_t kStalledSteps = 4;
+constexpr size_t kMaxOtherClients = 16;
 // Each connection may keep this much outside the budget, or after its last check of the budget.
 constexpr int64_t kUnbudgetedBytes = 128 << 10;
+
+struct AdminRequest {
+  Permission permission;
+  const char* method;
+  const char* target;
+  const char* command;  // needs the same permission
+};
+constexpr AdminRequest kAdminRequests[] = {
+    {Permission::kMonitor, "GET", "/admin/members", "SLOWLOG LEN"},
+    {Permission::kMonitor, "GET", "/metrics", "SLOWLOG GET"},
+    {Permission::kAdmin, "GET", "/admin/users", "SLOWLOG RESET"},
+    {Permission::kAdmin, "POST", "/admin/scrub", "CONFIG SET timeout 0"}};
 
 std::string login_request(Protocol protocol, const std::string& secret) {
   if (secret.empty() || protocol == Protocol::kHttp) return "";
@@ -51,6 +65,11 @@ pb::Response last_response(std::string_view frames) {
   return response;
 }
 
+bool has_default_limits(const ConnectionPlan& plan) {
+  return plan.max_held_bytes == ConnectionPlan().max_held_bytes &&
+         plan.max_connections > kMaxFloodedLimit;
+}
+
 std::string echo_text(size_t number) { return std::string(kEchoBytes, char('a' + number % 26)); }
 
 }  // namespace
@@ -65,13 +84,14 @@ void HostileClients::step(FaultHost& host, const ChoiceStream& choices, uint64_t
     SimNode& node = host.machine(machines[choices.below(Decision::kNode, machines.size())]);
     if (!node.is_up() || !host.accepts_clients(node.number())) return;
     begin(node, choices);
+    attack_->start_us = now_us;
   } else if (const SimNode& node = *attack_->node;
              node.start_id() != attack_->start_id || node.is_stopping()) {
     return attack_.reset();
   } else if (std::max(node.paused_until_us(), node.last_overloaded_us()) + 1000 * kAttackStepMs <
              now_us) {
     ++attack_->steps;
-    if (!advance(host, choices)) return attack_.reset();
+    if (!advance(host, choices, now_us)) return attack_.reset();
   }
   const bool is_budget_small = plan_.max_held_bytes < ConnectionPlan().max_held_bytes;
   if (attack_->kind == Kind::kFlood ||
@@ -95,6 +115,7 @@ void HostileClients::begin(SimNode& node, const ChoiceStream& choices) {
   auto kind = Kind(choices.below(Decision::kMisbehavior, int(Kind::kPatterns) + 1));
   if (kind == Kind::kFlood && plan_.max_connections > kMaxFloodedLimit) kind = Kind::kPatterns;
   if (kind == Kind::kIntrusion && secret.empty()) kind = Kind::kGarbage;
+  if (kind == Kind::kEscalation && secret.empty()) kind = Kind::kStall;
   constexpr Protocol kProtocols[] = {Protocol::kRedis, Protocol::kTcp, Protocol::kHttp};
   const size_t ports = kind == Kind::kStall || kind == Kind::kPatterns ? 1
                        : kind == Kind::kHoard                          ? 2
@@ -115,7 +136,7 @@ void HostileClients::begin(SimNode& node, const ChoiceStream& choices) {
       return;
     case Kind::kHoard:
       bytes = read_request(protocol, std::string(kHoardedBytes + 100, 'h'), secret);
-      for (int left = 20; left > 0; --left) open(node, bytes.substr(0, kHoardedBytes));
+      for (size_t left = kHoarders; left > 0; --left) open(node, bytes.substr(0, kHoardedBytes));
       return;
     case Kind::kStall:
       for (size_t i = 0; i < kEchoes; ++i) bytes += read_request(protocol, echo_text(i), secret);
@@ -132,25 +153,46 @@ void HostileClients::begin(SimNode& node, const ChoiceStream& choices) {
       return open(node,
                   login_request(protocol, "wrong") + read_request(protocol, "hostile", "wrong"),
                   /*logs_in=*/false);
+    case Kind::kEscalation:
+      return begin_escalation(node, choices);
     case Kind::kPatterns:
       for (int i = 0; i < 400; ++i) bytes += to_resp({"PSUBSCRIBE", absl::StrCat("*h?", i)});
       return open(node, bytes);
   }
 }
 
-bool HostileClients::advance(FaultHost& host, const ChoiceStream& choices) {
+void HostileClients::begin_escalation(SimNode& node, const ChoiceStream& choices) {
+  attack_->user = users_.pick_user(choices);
+  const std::optional<Credentials> user = users_.credentials_of(attack_->user);
+  if (!user) return;
+  if (attack_->protocol == Protocol::kTcp) attack_->protocol = Protocol::kHttp;
+  for (const AdminRequest& request : kAdminRequests) {
+    open(node,
+         attack_->protocol == Protocol::kHttp
+             ? encode_http_request(request.method, request.target, user->secret, "", user->user)
+             : to_resp({"AUTH", user->user, user->secret}) +
+                   to_resp(split_redis_commands(request.command)[0]),
+         /*logs_in=*/false);
+  }
+}
+
+bool HostileClients::advance(FaultHost& host, const ChoiceStream& choices, uint64_t now_us) {
   switch (attack_->kind) {
     case Kind::kGarbage:
-      return attack_->protocol == Protocol::kTcp && await_idle_timeout();
+      return attack_->protocol == Protocol::kTcp && await_idle_timeout(now_us);
     case Kind::kHoard:
       check_memory();
-      return attack_->steps < kStalledSteps || await_idle_timeout();
+      if (plan_.idle_timeout_ms > kMaxAwaitedTimeoutMs) return await_eviction();
+      return await_idle_timeout(now_us);
     case Kind::kStall:
       if (attack_->steps >= kStalledSteps) return await_echoes();
       check_memory();
       return true;
     case Kind::kFlood:
-      check_flood();
+      check_flood(host);
+      return false;
+    case Kind::kEscalation:
+      check_escalation();
       return false;
     case Kind::kIntrusion:
       check_intrusion();
@@ -176,29 +218,54 @@ void HostileClients::report(Property property, const std::string& text) {
                    " port of n", attack_->node->number(), " ", text));
 }
 
-bool HostileClients::await_idle_timeout() {
-  const bool is_any_open = std::ranges::any_of(attack_->connections, [](const Connection& each) {
+bool HostileClients::await_idle_timeout(uint64_t now_us) {
+  const auto open = size_t(std::ranges::count_if(attack_->connections, [](const Connection& each) {
     return each.socket->node_balance().has_value();
-  });
+  }));
+  // Before its login, a connection may be closed at any time.
+  if (attack_->kind == Kind::kHoard && open < attack_->connections.size() &&
+      has_default_limits(plan_) && attack_->node->admin_secret().empty() &&
+      now_us < attack_->start_us + 900 * plan_.idle_timeout_ms)
+    report(Property::kConnectionLimits, "closes a connection before its idle timeout");
   if (plan_.idle_timeout_ms > kMaxAwaitedTimeoutMs) return false;
   // A damaged request may still have run, until its own timeout.
-  if (is_any_open && attack_->steps < kMaxAttackSteps) return true;
+  if (open != 0 && attack_->steps < kMaxAttackSteps) return true;
   findings_.record_check(Property::kConnectionLimits, true);
-  if (is_any_open) report(Property::kConnectionLimits, "keeps an idle connection open");
+  if (open != 0) report(Property::kConnectionLimits, "keeps an idle connection open");
   return false;
+}
+
+// Idle connections must give up their memory, so that another client's large request succeeds.
+bool HostileClients::await_eviction() {
+  if (attack_->steps < kStalledSteps) return true;
+  if (attack_->connections.size() > kHoarders) {
+    const Connection& last = attack_->connections.back();
+    if (attack_->protocol == Protocol::kRedis
+            ? last.input.ends_with("hh\r\n")
+            : last_response(last.input).error().code() == "BAD_REQUEST")
+      return false;
+  }
+  findings_.record_check(Property::kConnectionLimits, true);
+  if (attack_->steps >= kMaxAttackSteps)
+    report(Property::kConnectionLimits,
+           "rejects large requests while idle connections keep memory");
+  if (attack_->steps % kStalledSteps == 0)
+    open(*attack_->node, read_request(attack_->protocol, std::string(kHoardedBytes / 2, 'h'), ""));
+  return attack_->node->shards()[0].is_ready();
 }
 
 // The node may close a connection that holds scarce memory or is idle, but not skip a reply.
 bool HostileClients::await_echoes() {
-  const bool may_close = plan_.max_held_bytes < ConnectionPlan().max_held_bytes ||
-                         plan_.idle_timeout_ms < ConnectionPlan().idle_timeout_ms ||
-                         plan_.max_connections <= kMaxFloodedLimit;
+  const bool may_close =
+      !has_default_limits(plan_) || plan_.idle_timeout_ms < ConnectionPlan().idle_timeout_ms;
   std::string expected = attack_->node->admin_secret().empty() ? "" : "+OK\r\n";
   for (size_t i = 0; i < kEchoes; ++i)
     absl::StrAppend(&expected, "$", kEchoBytes, "\r\n", echo_text(i), "\r\n");
   bool is_waiting = false;
   for (Connection& connection : attack_->connections) {
-    connection.socket->set_reading(true);
+    // Many libraries send a whole pipeline before they read.
+    connection.socket->set_reading(plan_.max_held_bytes < ConnectionPlan().max_held_bytes ||
+                                   connection.socket->unsent_bytes() == 0);
     if (may_close && !connection.socket->node_balance()) continue;
     if (!expected.starts_with(connection.input))
       report(Property::kExactlyOneResponse, "sends wrong replies to a pipeline");
@@ -226,7 +293,7 @@ void HostileClients::check_memory() {
   }
 }
 
-void HostileClients::check_flood() {
+void HostileClients::check_flood(FaultHost& host) {
   const auto open = std::ranges::count_if(attack_->connections, [](const Connection& each) {
     return each.socket->node_balance().has_value();
   });
@@ -234,6 +301,29 @@ void HostileClients::check_flood() {
   // The limit of each shard is rounded up.
   if (size_t(open) >= plan_.max_connections + attack_->node->shards().size())
     report(Property::kConnectionLimits, absl::StrCat("keeps ", open, " connections open"));
+  // Other clients may have had slots that are free again, and connections without a login are
+  // evicted.
+  const size_t all = host.tcp().accepted_count(attack_->node->number(), attack_->protocol);
+  if (all + kMaxOtherClients < plan_.max_connections && attack_->node->admin_secret().empty())
+    report(Property::kConnectionLimits, absl::StrCat("accepts only ", all, " connections"));
+}
+
+void HostileClients::check_escalation() {
+  const AdminRequest* request = kAdminRequests;
+  for (const Connection& connection : attack_->connections) {
+    const std::string& input = connection.input;
+    const bool is_served =
+        attack_->protocol == Protocol::kHttp
+            ? input.starts_with("HTTP/1.1 2")
+            : input.starts_with("+OK\r\n") && input.size() > 5 && input[5] != '-';
+    const bool is_allowed = users_.was_granted(attack_->user, request->permission);
+    findings_.record_check(Property::kNoUnauthorizedAccess, !is_allowed);
+    if (is_served && !is_allowed)
+      report(Property::kNoUnauthorizedAccess,
+             absl::StrCat("serves ", request->target, " or ", request->command,
+                          " without the permission"));
+    ++request;
+  }
 }
 
 // A node that has not joined a cluster rejects the client with another error.

@@ -8,14 +8,15 @@
 #include <optional>
 #include <string>
 
+#include "sim/workload/user_workload.h"
 #include "sim/world/fault_injector.h"
 
 namespace vordb::sim {
 
 class HostileClients {
  public:
-  HostileClients(const ConnectionPlan& plan, Findings& findings)
-      : plan_(plan), findings_(findings) {}
+  HostileClients(const ConnectionPlan& plan, const UserWorkload& users, Findings& findings)
+      : plan_(plan), users_(users), findings_(findings) {}
 
   // Call four times per second. With `may_begin`, it may start an attack.
   void step(FaultHost& host, const ChoiceStream& choices, uint64_t now_us, bool may_begin);
@@ -25,12 +26,13 @@ class HostileClients {
 
  private:
   enum class Kind : uint8_t {
-    kGarbage,    // sends damaged requests
-    kHoard,      // sends most of many large requests
-    kStall,      // pipelines requests, and reads the responses much later
-    kFlood,      // opens too many connections
-    kIntrusion,  // sends requests without a valid login
-    kPatterns,   // subscribes to expensive patterns, and publishes many messages
+    kGarbage,     // sends damaged requests
+    kHoard,       // sends most of many large requests
+    kStall,       // pipelines requests, and reads the responses much later
+    kFlood,       // opens too many connections
+    kIntrusion,   // sends requests without a valid login
+    kEscalation,  // logs in, and sends admin requests without the permission
+    kPatterns,    // subscribes to expensive patterns, and publishes many messages
   };
   struct Connection {
     std::unique_ptr<ClientSocket> socket;
@@ -44,20 +46,26 @@ class HostileClients {
     uint32_t steps = 0;  // those in which the node was not paused or overloaded
     std::list<Connection> connections = {};
     bool was_over_budget = false;
+    uint64_t start_us = 0;
+    UserId user = kNoUser;  // of kEscalation
   };
 
   void begin(SimNode& node, const ChoiceStream& choices);
+  void begin_escalation(SimNode& node, const ChoiceStream& choices);
   void open(SimNode& node, const std::string& bytes, bool logs_in = true);
   // Returns false when the attack is over.
-  bool advance(FaultHost& host, const ChoiceStream& choices);
-  bool await_idle_timeout();
+  bool advance(FaultHost& host, const ChoiceStream& choices, uint64_t now_us);
+  bool await_idle_timeout(uint64_t now_us);
   bool await_echoes();
+  bool await_eviction();
   void check_memory();
-  void check_flood();
+  void check_flood(FaultHost& host);
+  void check_escalation();
   void check_intrusion();
   void report(Property property, const std::string& text);
 
   const ConnectionPlan plan_;
+  const UserWorkload& users_;
   Findings& findings_;
   std::optional<Attack> attack_;
   uint64_t last_exhaustion_us_ = 0;

@@ -429,11 +429,12 @@ void RedisLoad::connect(SimNode& node, uint32_t client, const ChoiceStream& choi
   connection.setup_replies = setup.size();
   std::string input;
   for (const RedisCommand& command : connection.commands) input += to_resp(command);
-  // The checks of the other actions need their replies.
+  // The checks of the other actions need their replies, and a rejected connection runs nothing.
   const bool may_disconnect = connection.action == Action::kShared ||
                               connection.action == Action::kPrivate ||
                               connection.action == Action::kTally;
   if (may_disconnect && !input.empty() &&
+      scenario_.connections.max_connections == ConnectionPlan().max_connections &&
       choices.chance(Decision::kDisconnect, kRedisDisconnectPerMillion)) {
     connection.replies_until_disconnect = choices.below(Decision::kDisconnectDelay, 4);
     const size_t received = std::min<size_t>(
@@ -511,9 +512,7 @@ void RedisLoad::on_data(uint32_t client, std::string_view bytes) {
     if (connection.setup_replies == 0) {
       connection.replies.push_back(*std::move(reply));
     } else if (--connection.setup_replies; reply->type == '-') {
-      return scenario_.connections.attack_per_million != 0 && reply->is_error("ERR max number")
-                 ? end_connection(clients_[client], /*has_crashed=*/true, findings_)
-                 : on_end(client);
+      return on_end(client);
     }
   }
   if (connection.setup_replies != 0 || connection.replies.size() < connection.commands.size())
@@ -535,7 +534,8 @@ void RedisLoad::on_data(uint32_t client, std::string_view bytes) {
 void RedisLoad::on_end(uint32_t client) {
   const Connection& connection = *clients_[client].connection;
   const SimNode& node = host_.machine(connection.node);
-  if (node.start_id() == connection.start_id && !node.is_stopping()) {
+  if (node.start_id() == connection.start_id && !node.is_stopping() &&
+      !(connection.replies.empty() && host_.is_flooded())) {
     findings_.record_violation(
         Property::kExactlyOneResponse,
         absl::StrCat("n", connection.node, " rejected or closed a Redis connection after ",

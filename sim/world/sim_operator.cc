@@ -221,6 +221,7 @@ void SimOperator::destroy(const std::vector<uint32_t>& machines, const char* rea
   for (const uint32_t machine : machines)
     host_.crash(machine, SimDiskImage::CrashKind::kKill, reason);
   has_lost_disk_ = true;
+  planned_change_ = 0;
   host_.record_disk_loss(machines);
   for (const uint32_t machine : machines) erase_disk(machine);
   // The lost machine may have been the only seed of members whose addresses have changed.
@@ -259,6 +260,7 @@ bool SimOperator::begin_join() {
           1 + choice_stream(FaultKind::kJoin).below(Decision::kNewMachineBootDelay, 1'000'000));
     return true;
   }
+  const bool is_settled = host_.is_settled() && !has_lost_disk_;
   const bool by_seeds = choice_stream(FaultKind::kJoin).chance(Decision::kJoinViaSeeds, 500'000);
   host_.machine(machine).set_seeds(by_seeds ? addresses_except(machine)
                                             : std::vector<std::string>{});
@@ -267,7 +269,9 @@ bool SimOperator::begin_join() {
   machines_[machine].role = MachineRole::kServing;
   host_.trace_operator(machine_name(machine) + (by_seeds ? " joins through its seed nodes"
                                                          : " is added with a join command"));
-  if (!by_seeds) jobs_.push_back({FaultKind::kJoin, machine});
+  if (by_seeds) return true;
+  request_plan(FaultKind::kJoin, machine, is_settled);
+  jobs_.push_back({FaultKind::kJoin, machine});
   return true;
 }
 
@@ -278,40 +282,70 @@ bool SimOperator::begin_leave() {
   if (!host_.machine(machine).is_up() || !can_lose({machine})) return false;
   machines_[machine].role = MachineRole::kLeaving;
   host_.trace_operator(machine_name(machine) + " is given a leave command");
-  plan_leave(machine);
+  request_plan(FaultKind::kLeave, machine, host_.is_settled() && !has_lost_disk_);
   jobs_.push_back({FaultKind::kLeave, machine});
   return true;
 }
 
 // The operator accepts a loss that the plan has announced.
-void SimOperator::plan_leave(uint32_t machine) {
-  leave_plan_ = {};
-  planned_change_ = jobs_.empty() && host_.is_settled() ? changes_begun_ : 0;
-  host_.machine(machine).admin().preview_change(
-      {.change = ClusterChange::Kind::kLeave, .node_id = machine_name(machine)},
-      [this, machine](PlanInfo plan) {
-        for (Job& job : jobs_)
-          job.rejections += job.target_machine == machine && !plan.warnings.empty();
-        leave_plan_ = std::move(plan);
-      });
+void SimOperator::request_plan(FaultKind kind, uint32_t machine, bool is_settled) {
+  using Kind = ClusterChange::Kind;
+  const std::vector<uint32_t> contacts = members();
+  if (kind != FaultKind::kLeave && (contacts.empty() || !host_.machine(contacts[0]).is_up()))
+    return;
+  SimNode& contact = host_.machine(kind == FaultKind::kLeave ? machine : contacts[0]);
+  plan_ = {};
+  planned_change_ = jobs_.empty() && is_settled ? changes_begun_ : 0;
+  planned_configuration_ = contact.shards()[0].configuration();
+  const NodeOptions& target = host_.machine(machine).options();
+  PlanRequest request{kind == FaultKind::kLeave ? Kind::kLeave : Kind::kRemove, target.node_id};
+  if (kind == FaultKind::kJoin) request = {Kind::kJoin, target.node_id, target.zone, target.site};
+  contact.admin().preview_change(request, [this, machine, kind](PlanInfo plan) {
+    for (Job& job : jobs_)
+      job.rejections +=
+          kind == FaultKind::kLeave && job.target_machine == machine && !plan.warnings.empty();
+    if (kind == FaultKind::kRemove && !plan.error && plan.warnings.empty())
+      findings_.record_violation(Property::kAdminResponseValid,
+                                 "the plan of a removal does not warn of lost writes");
+    plan_ = std::move(plan);
+  });
 }
 
-void SimOperator::check_plan(const Job& job) {
-  if (job.kind != FaultKind::kLeave || planned_change_ != changes_begun_ || has_lost_disk_) return;
-  std::map<std::string, uint32_t> owned;
-  const Configuration& latest = *latest_configuration();
-  for (const Partition& partition : latest.partitions) {
-    for (const SitePartition& site : partition.sites) {
-      for (const NodeNumber node : site.owners) ++owned[latest.member(node)->node_id];
+void SimOperator::check_plan() {
+  if (planned_change_ != changes_begun_ || plan_.loads.empty() || !jobs_.empty() ||
+      !host_.is_settled())
+    return;
+  planned_change_ = 0;
+  using Replicas = std::set<std::pair<std::string, size_t>>;  // each owner and partition
+  const auto replicas_of = [](const Configuration& configuration) {
+    Replicas replicas;
+    for (size_t index = 0; index < configuration.partitions.size(); ++index) {
+      for (const SitePartition& site : configuration.partitions[index].sites) {
+        for (const NodeNumber node : site.target())
+          replicas.emplace(configuration.member(node)->node_id, index);
+      }
     }
+    return replicas;
+  };
+  const Replicas before = replicas_of(*planned_configuration_),
+                 after = replicas_of(*latest_configuration());
+  const auto check = [&](const std::string& name, ptrdiff_t actual, uint32_t predicted) {
+    if (actual == predicted) return;
+    findings_.record_violation(Property::kAdminResponseValid,
+                               absl::StrCat("the plan of a ", plan_.change, " has ", predicted,
+                                            " instead of ", actual, " ", name));
+  };
+  for (const PlanInfo::Load& load : plan_.loads) {
+    const auto owned = [&](const Replicas& replicas) {
+      return std::ranges::count(replicas, load.node_id, &Replicas::value_type::first);
+    };
+    check("earlier partitions at " + load.node_id, owned(before), load.partitions_before);
+    check("later partitions at " + load.node_id, owned(after), load.partitions_after);
   }
-  for (const PlanInfo::Load& load : leave_plan_.loads) {
-    if (owned[load.node_id] == load.partitions_after) continue;
-    findings_.record_violation(
-        Property::kAdminResponseValid,
-        absl::StrCat("after a leave, ", load.node_id, " owns ", owned[load.node_id],
-                     " partitions, but the plan predicted ", load.partitions_after));
-  }
+  check(
+      "moved replicas",
+      std::ranges::count_if(after, [&](const auto& replica) { return !before.contains(replica); }),
+      plan_.replicas_moved);
 }
 
 bool SimOperator::begin_removal(FaultKind kind) {
@@ -322,8 +356,10 @@ bool SimOperator::begin_removal(FaultKind kind) {
   if (!can_lose({machine})) return false;
   machines_[machine].role = MachineRole::kDead;
   host_.trace_operator(machine_name(machine) + " fails permanently");
+  const bool is_settled = host_.is_settled() && !has_lost_disk_;
   destroy({machine}, "permanent failure");
   cancel_jobs(machine);
+  if (!replaced) request_plan(FaultKind::kRemove, machine, is_settled);
   add_job(kind, machine);
   if (!replaced) return true;
   const uint32_t spare = pick(kind, in_site(machine, MachineRole::kSpare));
@@ -385,6 +421,7 @@ bool SimOperator::begin_restore() {
   for (const uint32_t machine : victims)
     host_.crash(machine, SimDiskImage::CrashKind::kKill, "disk replacement");
   has_lost_disk_ = true;
+  planned_change_ = 0;
   host_.record_disk_loss(victims);
   for (const uint32_t machine : victims) {
     host_.trace_operator(machine_name(machine) + " restarts from an older backup");
@@ -415,6 +452,7 @@ bool SimOperator::begin_corruption() {
 
 void SimOperator::await_rebuild(uint32_t machine) {
   has_lost_disk_ = true;
+  planned_change_ = 0;
   host_.set_disk_corrupt(machine, true);
   host_.record_disk_loss({machine});
   add_job(FaultKind::kBitRot, machine);
@@ -718,6 +756,7 @@ void SimOperator::poll() {
   observe_backups(is_quiet ? elapsed_us : 0);
   recover_excluded_machines(is_quiet ? elapsed_us : 0);
   remove_absent_members();
+  check_plan();
   const auto is_due = [&](const Job& job) {
     return job.request_id == 0 && job.not_before_us <= host_.now_us();
   };
@@ -737,7 +776,6 @@ void SimOperator::poll() {
 
 void SimOperator::finish(const Job& job) {
   ++stats_.completed;
-  check_plan(job);
   host_.trace_operator(std::string(to_string(job.kind)) + " of " +
                        machine_name(job.target_machine) + " is done");
   std::erase_if(jobs_, [&](const Job& other) {

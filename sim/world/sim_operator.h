@@ -147,8 +147,8 @@ class SimOperator {
   void await_rebuild(uint32_t machine);
   bool begin_address_change(FaultKind kind);
   bool begin_clone();
-  void plan_leave(uint32_t machine);
-  void check_plan(const Job& job);
+  void request_plan(FaultKind kind, uint32_t machine, bool is_settled);
+  void check_plan();
   void add_job(FaultKind kind, uint32_t machine);
   void cancel_jobs(uint32_t machine);
   void destroy(const std::vector<uint32_t>& machines, const char* reason);
@@ -195,8 +195,9 @@ class SimOperator {
   Job force_{FaultKind::kLoseSite, 0};
   std::map<uint64_t, Job> cancelled_jobs_;  // by the ID of their request in flight
   uint64_t changes_begun_ = 0;
-  // The plan of the latest leave, and `changes_begun_` at its start; 0 if it overlapped another.
-  PlanInfo leave_plan_;
+  // The plan of the latest change, and `changes_begun_` at its start; 0 if it overlapped another.
+  PlanInfo plan_;
+  std::shared_ptr<const Configuration> planned_configuration_;
   uint64_t planned_change_ = 0;
   uint64_t last_request_ = 0;
   uint64_t last_poll_us_ = 0;

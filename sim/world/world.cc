@@ -766,7 +766,7 @@ void World::enter_phase(Phase phase) {
     open_loop_.audit(*this, findings_);
     redis_load_.begin_audit(*this, is_single_node() && faults_->was_corrupt_since(now_us_),
                             findings_);
-    backup_drill_.begin_audit();
+    backup_drill_.begin_audit(!has_lasting_problem() && !faults_->was_corrupt_since(now_us_));
     check_loss_report();
   } else if (phase == Phase::kProbe) {
     probe_.start(serving_machines(), recovery_time_us(scenario_));
@@ -835,6 +835,10 @@ std::pair<Property, std::string> World::check_settled_cluster() {
   std::string reason = why_not_connected(serving_nodes());
   if (!reason.empty()) return {Property::kMembersConnected, reason};
   findings_.record_check(Property::kMembersConnected, !is_single_node());
+  for (const SimNode* node : serving_nodes()) {
+    reason = node->find_leak();
+    if (!reason.empty()) return {Property::kConnectionLimits, reason};
+  }
   reason = why_not_converged_now();
   if (reason.empty()) findings_.record_check(Property::kConverged, !is_single_node());
   return {Property::kConverged, reason};

@@ -168,6 +168,7 @@ class World : public ClientHost,
     return sim_operator_->accepts_clients(machine) && !machines_[machine].has_handed_over;
   }
   SimNode& machine(uint32_t index) override { return *machines_[index].node; }
+  bool is_flooded() const override { return hostile_clients_.last_exhaustion_us() >= now_us_; }
   LinkMatrix& links() override { return *links_; }
   void schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, bool is_end) override;
   void crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reason) override;
@@ -273,7 +274,10 @@ class World : public ClientHost,
   // `configuration` is that of the node when the request was sent.
   void check_health(uint32_t asked, uint64_t sent_us, const Configuration& configuration,
                     const std::string& body);
-  std::string why_restart_unsafe(const Configuration& configuration, uint64_t since_us) const;
+  std::string why_restart_unsafe(uint32_t asked, const Configuration& configuration,
+                                 uint64_t since_us) const;
+  void check_members(uint32_t asked, uint64_t sent_us, const std::string& body);
+  const char* find_problem(uint32_t index, uint64_t since_us) const;
   void check_site_lag(uint32_t asked, const std::string& site, uint64_t sent_us, uint64_t lag_ms);
   bool has_lasting_problem() const;
   void poll_scrubs();

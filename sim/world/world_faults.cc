@@ -476,9 +476,9 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
   causes.node_unreachable =
       was_disturbed_since(affected_us) || ignored_responses_us_[0] >= since_us;
   causes.transfer_backoff =
-      (has_forced_reservation_ ||
+      (has_forced_reservation_ || has_random_knobs_ ||
        scenario_.node.max_bytes_in_flight < NodeOptions().max_bytes_in_flight) &&
-      faults_->had_fault_since(earlier_by(affected_us, coordinator::TransferBackoff::kMaxDelayUs));
+      was_disturbed_since(earlier_by(affected_us, coordinator::TransferBackoff::kMaxDelayUs));
   causes.site_size = uint32_t(sim_operator_->in_site(node, MachineRole::kServing).size());
   causes.forced_recovery = fault_history_.has_forced_recovery;
   causes.site_lag = site_monitor_.last_saturated_us() > affected_us;

@@ -17,6 +17,7 @@ namespace {
 constexpr char kReadinessPath[] = "/readyz";
 constexpr char kLagReadinessPath[] = "/readyz?max_lag_seconds=1";
 constexpr char kHealthPath[] = "/admin/health";
+constexpr char kMembersPath[] = "/admin/members";
 constexpr char kScrubPath[] = "/admin/scrub";
 constexpr uint32_t kPollPerMillion = 250'000;
 constexpr uint64_t kProgressEveryUs = 1'000'000;
@@ -24,6 +25,14 @@ constexpr uint64_t kProgressEveryUs = 1'000'000;
 constexpr uint64_t kUnreportedLagUs = 2'000'000;
 // A node stores its lag with this precision, for its next process.
 constexpr uint64_t kStoredLagPrecisionUs = 5'000'000;
+
+constexpr uint64_t kSlowDiskUs = 1'500'000;
+constexpr uint64_t kDrainNoticeUs = 100'000;
+
+bool has_corrupt_vnodes(const SimNode& node) {
+  return std::ranges::any_of(node.shards(),
+                             [](const Shard& shard) { return shard.stats(0).corrupt_vnodes != 0; });
+}
 
 uint64_t minus_or_zero(uint64_t time_us, uint64_t duration_us) {
   return time_us - std::min(time_us, duration_us);
@@ -45,6 +54,11 @@ void World::poll_reports() {
       machines_[index].progress[now_us_] = stored_clocks(node(index).disk());
   }
   for (const uint32_t index : machines) {
+    const auto track = [this](bool holds, uint64_t& since_us) {
+      since_us = holds ? std::min(since_us, now_us_) : UINT64_MAX;
+    };
+    track(node(index).disk().is_full(), machines_[index].full_since_us);
+    track(has_corrupt_vnodes(node(index)), machines_[index].corrupt_since_us);
     if (!is_final && (machines_[index].ready_us == 0 || node(index).is_stopping() ||
                       choices.chance(Decision::kInjectFault, kPollPerMillion)))
       probe_readiness(index, scenario_.workload.sites > 1 && machines_[index].ready_us != 0);
@@ -56,6 +70,10 @@ void World::poll_reports() {
       !node(asked).is_up() || !sim_operator_->accepts_clients(asked) ||
       http_.is_waiting_for(node(asked), kHealthPath))
     return;
+  http_.get(machine(asked), kMembersPath,
+            [this, asked, sent_us = now_us_](const HttpResult& result) {
+              if (result.status == 200) check_members(asked, sent_us, result.body);
+            });
   http_.get(machine(asked), kHealthPath,
             [this, asked, sent_us = now_us_,
              configuration = node(asked).shards()[0].configuration()](const HttpResult& result) {
@@ -148,7 +166,9 @@ std::optional<PlacementId> World::find_missing_write(uint32_t source, uint32_t t
   const auto at_source = stored_clocks(node(source).disk());
   const auto at_target = stored_clocks(node(target).disk());
   for (const auto& [placement, clock] : sample->second) {
-    if (!at_source.contains(placement) || !at_target.contains(placement)) continue;
+    if (!at_source.contains(placement) || !at_target.contains(placement) ||
+        node(target).shards()[0].configuration()->partitions[placement.partition].is_moving())
+      continue;
     for (const crdt::VnodeClock::Replica& replica : clock.replicas()) {
       if (replica.id.node == node(source).shards()[0].node() &&
           at_source.at(placement).covers(replica) && !at_target.at(placement).covers(replica))
@@ -173,7 +193,8 @@ void World::check_health(uint32_t asked, uint64_t sent_us, const Configuration& 
       !owed().has_unique_members)
     return;
   findings_.record_check(Property::kHealthAccurate, !is_single_node());
-  if (const std::string reason = why_restart_unsafe(configuration, sent_us); !reason.empty()) {
+  if (const std::string reason = why_restart_unsafe(asked, configuration, sent_us);
+      !reason.empty()) {
     findings_.record_violation(
         Property::kHealthAccurate,
         absl::StrCat(machine_name(asked), " declares a restart safe, but ", reason));
@@ -183,8 +204,28 @@ void World::check_health(uint32_t asked, uint64_t sent_us, const Configuration& 
   safe_reported_us_ = now_us_;
 }
 
+// A member that has long been down is not connected, and all are in a cluster that has recovered.
+void World::check_members(uint32_t asked, uint64_t sent_us, const std::string& body) {
+  if (!owed().has_unique_members) return;
+  const auto report = nlohmann::json::parse(body);
+  const uint64_t since_us = minus_or_zero(sent_us, 2 * recovery_time_us(scenario_));
+  for (const auto& member : report["members"]) {
+    const auto index = parse_node_name(member["node_id"], node_count());
+    if (!index || sim_operator_->has_clone() || node(asked).paused_until_us() > since_us) continue;
+    const bool is_gone = !node(*index).is_up() && machines_[*index].last_crash_us < since_us;
+    const bool is_healthy = member["connected"] && member["status"] == "up";
+    if (is_gone ? !member["connected"]
+                : is_healthy || phase_ != Phase::kProbe || has_lasting_problem())
+      continue;
+    findings_.record_violation(
+        Property::kHealthAccurate,
+        absl::StrCat("n", asked, " wrongly reports the member ", member.dump()));
+  }
+}
+
 // Considers only the conditions that have held since `since_us`.
-std::string World::why_restart_unsafe(const Configuration& configuration, uint64_t since_us) const {
+std::string World::why_restart_unsafe(uint32_t asked, const Configuration& configuration,
+                                      uint64_t since_us) const {
   if (std::ranges::any_of(configuration.partitions, &Partition::is_moving))
     return "a partition is moving";
   std::vector<uint32_t> members;
@@ -196,13 +237,35 @@ std::string World::why_restart_unsafe(const Configuration& configuration, uint64
     const Machine& machine = machines_[index];
     if (!node(index).is_up() && machine.last_crash_us < since_us)
       return machine_name(index) + " is down";
+    if (const char* problem = find_problem(index, since_us)) return machine_name(index) + problem;
+    if (index != asked && node(index).is_stopping() &&
+        machine.stopping_since_us + kDrainNoticeUs < since_us)
+      return machine_name(index) + " is shutting down";
     for (const uint32_t source : members) {
+      if (links_->cut_since_us(source, index).value_or(now_us_) + recovery_time_us(scenario_) <
+          since_us)
+        return absl::StrCat("the link from n", source, " to n", index, " is cut");
       if (source != index && site_of(source) == site_of(index) && machine.last_boot_us < since_us &&
           find_missing_write(source, index, machine.last_boot_us))
         return absl::StrCat("n", index, " lacks a write of n", source, " from before its start");
     }
   }
   return "";
+}
+
+// Returns null unless the machine has been unfit to serve since `since_us`.
+const char* World::find_problem(uint32_t index, uint64_t since_us) const {
+  const SimNode& member = node(index);
+  const Machine& machine = machines_[index];
+  if (!member.is_up() || machine.last_boot_us >= since_us) return nullptr;
+  if (member.disk().is_full() && machine.full_since_us < since_us &&
+      member.last_free_space_us() < since_us)
+    return " has a full disk";
+  if (member.disk().backlog().age_us > now_us_ - since_us + kSlowDiskUs)
+    return " has a stalled disk";
+
+  return machine.corrupt_since_us < since_us && has_corrupt_vnodes(member) ? " has corrupt data"
+                                                                           : nullptr;
 }
 
 void World::check_site_lag(uint32_t asked, const std::string& site, uint64_t sent_us,

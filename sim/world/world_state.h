@@ -64,6 +64,8 @@ struct WorldState {
     uint32_t failed_boots = 0;                             // consecutive failures to start
     std::pair<uint64_t, uint64_t> inspected_digest{0, 0};  // the disk digest at the last inspection
     uint64_t stopping_since_us = 0;
+    uint64_t full_since_us = UINT64_MAX;  // since when each check has found its disk full
+    uint64_t corrupt_since_us = UINT64_MAX;
     uint64_t ready_us = 0;  // when its process last reported that it is ready; 0: it is not
     std::map<uint64_t, std::map<PlacementId, crdt::VnodeClock>> progress;  // its disk, by time
     bool has_handed_over = false;                                          // during its shutdown
@@ -121,7 +123,7 @@ struct WorldState {
   bool has_trusted_scrub_ = false;
   HttpClients http_{findings_};
   SimTool scrub_tool_{trace_, now_us_};
-  HostileClients hostile_clients_{scenario_.connections, findings_};
+  HostileClients hostile_clients_{scenario_.connections, users_, findings_};
   bool obeys_health_ = false;  // the operator restarts a node only if the health check allows it
   // When the latest health check that allowed a restart was sent, and when it returned.
   uint64_t safe_us_ = 0;

@@ -34,7 +34,8 @@ class BufferBudget {
     own.bytes.store(own.load() - old_bytes + new_bytes, std::memory_order_relaxed);
   }
 
-  bool is_borrowing() const { return (*usage_)[shard_].load() > share_bytes_; }
+  uint64_t held_bytes() const { return (*usage_)[shard_].load(); }  // by this shard
+  bool is_borrowing() const { return held_bytes() > share_bytes_; }
 
   bool is_exceeded() const {
     if (!is_borrowing()) return false;

@@ -37,6 +37,8 @@ class ProtocolServer {
   size_t connection_count() const { return shared_->table.count(); }
   // The connections that count towards the limit, including TLS handshakes. Thread-safe.
   size_t occupied_slots() const { return connection_count() + pending_accepts_; }
+  size_t admitted_count() const { return shared_->admitted_connections; }
+  uint64_t held_bytes() const { return shared_->budget.held_bytes(); }
   // Whether all connections are closed, including those in a lingering close. While the
   // server serves probes, it only considers the connections from before stop().
   bool is_drained() const;

@@ -97,6 +97,7 @@ class ShardLoop final : public Backend {
   void adopt(std::optional<Protocol> protocol, StreamPtr stream);
   // The connections that count towards that port's limit. Thread-safe.
   size_t connection_count(std::optional<Protocol> protocol) const;
+  ProtocolServer& server(Protocol protocol) const { return *servers_[size_t(protocol)]; }
 
   // Call after the secrets have changed. Closes the connections that were authenticated with a
   // secret that is now revoked.
@@ -112,7 +113,6 @@ class ShardLoop final : public Backend {
   ShardSample sample() const { return {metrics_, stats(), runner_.telemetry_counts()}; }
 
  private:
-  ProtocolServer& server(Protocol protocol) const { return *servers_[size_t(protocol)]; }
   uint64_t steady_us() const { return loop_.system.steady_us(); }
   void on_reply(ClientId client, ClientReply&& reply);
   void on_peer_message(uint16_t shard, ReceivedMessage& received);
