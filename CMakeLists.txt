@@ -118,6 +118,7 @@ if(BUILD_TESTING)
   vordb_system_test(redis_cluster_test)
   vordb_system_test(redis_limits_test)
   vordb_system_test(redis_compatibility_test)
+  vordb_system_test(serve_test)
 
   vordb_check_headers(core vordb_core_testing vordb_node vordb_tool)
   vordb_check_headers(io vordb_io)

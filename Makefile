@@ -70,6 +70,16 @@ sites: ## Build and start three sites with network delay, with their data in ./d
 	$(call build_server,vordb vordb-cli vordb-bench)
 	exec scripts/sites.py run build/release/bin
 
+.PHONY: sim
+sim: ## Build the simulator, and simulate the loss of a site
+	@scripts/install_deps.sh server sim
+	@test -e build/release/build.ninja || cmake --preset release --log-level=WARNING -DBUILD_TESTING=OFF >/dev/null
+	@cmake -B build/release --log-level=WARNING -DVORDB_SIMULATOR=ON >/dev/null
+	scripts/build.sh release $(JOBS) vordb-sim
+	build/release/bin/vordb-sim run scenarios/examples/lost-site.json --record build/lost-site.rec
+	build/release/bin/vordb-sim report build/lost-site.rec -o build/lost-site.html
+	@echo "Open file://$(CURDIR)/build/lost-site.html in a browser. Next: docs/testing/applications.md"
+
 .PHONY: install
 install: ## Install vordb, vordb-cli and vordb-bench below PREFIX (default: /usr/local)
 	$(call build_server,vordb vordb-cli vordb-bench)
@@ -151,7 +161,7 @@ nightly: deps ## Run sanitizers, long simulations and the soak test; STEP=tsan r
 
 .PHONY: deps
 deps: ## Install the Debian packages for the server, the simulator and the tests
-	@scripts/install_deps.sh server test
+	@scripts/install_deps.sh server sim test
 
 .PHONY: clean
 clean: ## Remove all build directories (./data is kept)

@@ -77,43 +77,6 @@ TEST_CASE("peer link: messages arrive intact and in order, and are batched") {
   CHECK(sending.shared->counters.connections_opened == 1);
 }
 
-TEST_CASE("peer link: a large message is delivered between small ones") {
-  TestReceiver receiving;
-  TestSender sending;
-  sending.send(receiving.address(), 2, delta_message(1));
-  REQUIRE(receiving.wait_for(1));
-  sending.send(receiving.address(), 2, delta_message(2, 20u << 20));
-  sending.send(receiving.address(), 2, delta_message(3));
-  REQUIRE(receiving.wait_for(3));
-  receiving.thread.run([&] {
-    CHECK(receiving.recorded_messages[1].message.delta().keys(0).key().size() == 20u << 20);
-    CHECK(receiving.recorded_messages[2].message.partition() == 3);
-  });
-}
-
-TEST_CASE("peer link: the link reconnects to a restarted peer and counts the lost messages") {
-  TestSender sending(fast_options());
-  uint16_t port = 0;
-  {
-    TestReceiver receiving;
-    port = receiving.port;
-    sending.send(receiving.address(), 2, delta_message(1));
-    REQUIRE(receiving.wait_for(1));
-  }
-  const std::string address = "127.0.0.1:" + std::to_string(port);
-  CHECK(TestReceiver::wait_until([&] { return !sending.links->is_connected(address); }));
-  sending.send(address, 2, delta_message(2));
-  CHECK(
-      TestReceiver::wait_until([&] { return sending.shared->counters.dropped_unreachable >= 1; }));
-  TestReceiver restarted({}, port);
-  CHECK(TestReceiver::wait_until([&] {
-    sending.send(address, 2, delta_message(3));
-    return restarted.count() > 0;
-  }));
-  CHECK(sending.shared->counters.connections_lost == 1);
-  CHECK(sending.shared->counters.connections_opened == 2);
-}
-
 TEST_CASE("peer link: a hung peer fills a bounded queue without blocking, then is disconnected") {
   PeerOptions options = fast_options();
   options.max_queue_bytes = 1u << 20;

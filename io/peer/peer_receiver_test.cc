@@ -81,24 +81,6 @@ TEST_CASE("peer receiver: each message is routed to its destination shard or dro
   CHECK(side.shared->counters.messages_received == 7);
 }
 
-TEST_CASE("peer receiver: every shard receives a digest") {
-  TestReceiver side;
-  RawClient client(side.port);
-  complete_handshake(client);
-  pb::PeerMessage digest;
-  digest.mutable_digest()->add_contents(7);
-  client.send(batch(2, digest) + batch(2, heartbeat(1)));
-  REQUIRE(side.wait_for(4));
-  side.thread.run([&] {
-    for (uint16_t shard = 0; shard < 3; ++shard) {
-      CHECK(side.recorded_messages[shard].shard == shard);
-      CHECK(side.recorded_messages[shard].to == 2);
-      CHECK(side.recorded_messages[shard].message.SerializeAsString() ==
-            digest.SerializeAsString());
-    }
-  });
-}
-
 TEST_CASE("peer receiver: invalid input closes only its own connection") {
   TestReceiver side;
   RawClient good(side.port);

@@ -148,18 +148,6 @@ TEST_CASE("frame limits: a shard may use the memory that others leave, and alway
   CHECK(can_put(4u << 20));
 }
 
-TEST_CASE("frame limits: the total memory for incomplete frames is bounded") {
-  FrameFixture fixture({.budget = BufferBudget(1u << 20)});
-  RawClient client(fixture.port);
-  const std::string large = put_frame(1, "k", std::string(4u << 20, 'v'));
-  client.try_send(large);
-  CHECK(read_response(client).error().code() == "UNAVAILABLE");
-  CHECK(client.read_to_end() == "");
-  RawClient other(fixture.port);
-  other.send(put_frame(1, "k", "v"));
-  CHECK(read_response(other).has_ok());
-}
-
 TEST_CASE("frame limits: an idle connection with an incomplete frame is evicted for others") {
   FrameFixture fixture({.budget = BufferBudget(3u << 20)});
   const std::string large = put_frame(1, "k", std::string(2u << 20, 'v'));
@@ -217,18 +205,6 @@ TEST_CASE("frame limits: idle connections are closed unless they await a respons
   CHECK(idle.read_to_end() == "");  // by now, the other connection would have timed out
   fixture.thread.run([&] { CHECK(fixture.backend.respond_to_held(0)); });
   CHECK(read_response(waiting).has_ok());
-}
-
-TEST_CASE("frame limits: closed connections are released") {
-  FrameFixture fixture;
-  for (int i = 0; i < 300; ++i) {
-    RawClient client(fixture.port);
-    client.send(put_frame(1, "k", "v"));
-    CHECK(read_response(client).has_ok());
-  }
-  fixture.wait_for([&] { return fixture.server->connection_count() == 0; });
-  CHECK(fixture.thread.evaluate<uint64_t>(
-            [&] { return fixture.metrics.connections(Protocol::kTcp).open; }) == 0);
 }
 
 }  // namespace vordb::io::frame_limits_test

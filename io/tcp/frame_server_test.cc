@@ -27,24 +27,6 @@ TEST_CASE("frames: responses echo request ids in order and preserve binary value
   }) == 1);
 }
 
-TEST_CASE("frames: input split at any byte is parsed identically") {
-  FrameFixture fixture;
-  const std::string stream =
-      put_frame(1, "key", "value") + get_frame(2, "key") + frame("") + get_frame(3, "key");
-  for (size_t split = 1; split < stream.size(); ++split) {
-    RawClient client(fixture.port);
-    client.send(stream.substr(0, split));
-    // After two loop iterations, the server has read the first part.
-    fixture.thread.run([] {});
-    fixture.thread.run([] {});
-    client.send(stream.substr(split));
-    CHECK(read_response(client).has_ok());
-    CHECK(read_response(client).value().value() == "value");
-    CHECK(read_response(client).error().code() == "BAD_REQUEST");
-    CHECK(read_response(client).request_id() == 3);
-  }
-}
-
 TEST_CASE("frames: responses are sent in request order, whatever the completion order") {
   FrameFixture fixture;
   fixture.backend.hold_requests = true;

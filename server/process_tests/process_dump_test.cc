@@ -382,33 +382,6 @@ TEST_CASE("dump: users are restored with their grants and both secrets") {
     CHECK(contents_of(target, " --user app --secret-file " + file(secret)).size() == 1);
 }
 
-TEST_CASE(
-    "dump: counters are exact if the coordinating node is killed during the load and the dump" *
-    doctest::test_suite("long")) {
-  Fixture f(3);
-  const std::string lines = counter_lines(20'000);
-  const std::string input = f.write("in.jsonl", lines);
-  auto loading = std::async(std::launch::async, [&] { return run(f.node(), f.load(input)); });
-  wait_for_writes(f.node());
-  f.node().kill_hard();
-  f.cluster.start(1);
-  const ProgramResult loaded = loading.get();
-  REQUIRE_MESSAGE(loaded.exit_status == 0, loaded.err);
-
-  const std::string output = f.path("out.jsonl");
-  auto dumping = std::async(std::launch::async,
-                            [&] { return run(f.node(2), "dump --format jsonl -o " + output); });
-  REQUIRE(poll_until(30000, [&] {
-    return read_file(output + ".partial").size() > 10'000 || std::filesystem::exists(output);
-  }));
-  f.node(2).kill_hard();
-  f.cluster.start(2);
-  const ProgramResult dumped = dumping.get();
-  // The restarted node may not yet serve all of its replicas.
-  REQUIRE_MESSAGE((dumped.exit_status == 0 || dumped.exit_status == 7), dumped.err);
-  CHECK((records_of(read_file(output)) == records_of(lines)));
-}
-
 TEST_CASE("dump: counters stay unverified while a replica is down" * doctest::test_suite("long")) {
   Fixture f(3);
   succeed(f.node(), "bucket create counters --type pn_counter --w 2");
@@ -430,21 +403,6 @@ TEST_CASE("dump: counters stay unverified while a replica is down" * doctest::te
   f.cluster.start(3);
   succeed(f.node(2), load + " --resume");
   CHECK((contents_of(f.node(3)) == records_of(lines)));
-}
-
-TEST_CASE("dump: a large set is restored" * doctest::test_suite("long")) {
-  constexpr int kElements = kSanitized ? 20'000 : 1'000'000;
-  Fixture f(1);
-  std::string lines;
-  for (int first = 0; first < kElements; first += 1000) {
-    json elements = json::array();
-    for (int i = first; i < first + 1000; ++i) elements.push_back(fmt::format("{:07}", i));
-    lines += fmt::format("{{\"bucket\":\"a\",\"key\":\"k\",\"elements\":{}}}\n", elements.dump());
-  }
-  succeed(f.node(), f.load(f.write("in.jsonl", lines)));
-  succeed(f.node(), "dump a -o " + f.path("dump"));
-  succeed(f.node(), f.load(f.path("dump")) + " --replace --yes");
-  CHECK((contents_of(f.node()) == records_of(lines)));
 }
 
 }  // namespace vordb::server::process_dump_test

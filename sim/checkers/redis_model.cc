@@ -13,17 +13,21 @@ namespace vordb::sim {
 namespace resp {
 namespace {
 
-std::optional<RedisValue> take(std::string_view& input) {
+std::optional<RedisValue> take(std::string_view& input, bool allows_resp3 = false) {
   const size_t end = input.find("\r\n");
   if (end == std::string_view::npos || end == 0) return std::nullopt;
   RedisValue value{input[0], std::string(input.substr(1, end - 1))};
   input.remove_prefix(end + 2);
-  if (value.type == '+' || value.type == '-') return value;
+  const char type = value.type;
+  if (type == '+' || type == '-' || (allows_resp3 && type == '_')) return value;
+  if (allows_resp3 && (type == ',' || type == '(' || type == '#'))
+    return RedisValue{'$', value.text};
+  if (allows_resp3 && type != ':') value.type = type == '$' || type == '=' ? '$' : '*';
   const std::optional<int64_t> number = parse_redis_integer(value.text);
   if (!number) return std::nullopt;
   if (value.type == ':') return value;
   if (*number == -1) return RedisValue{};
-  const auto count = size_t(*number);
+  const size_t count = size_t(*number) * (type == '%' ? 2 : 1);
   if (count > input.size()) return std::nullopt;
   if (value.type == '$' && input.substr(count).starts_with("\r\n")) {
     value.text = input.substr(0, count);
@@ -31,9 +35,9 @@ std::optional<RedisValue> take(std::string_view& input) {
     return value;
   }
   if (value.type != '*') return std::nullopt;
-  value.text.clear();
+  value.text = type == '>' ? ">" : "";
   while (value.items.size() < count) {
-    std::optional<RedisValue> item = take(input);
+    std::optional<RedisValue> item = take(input, allows_resp3);
     if (!item) return std::nullopt;
     value.items.push_back(*std::move(item));
   }
@@ -81,6 +85,13 @@ std::optional<RedisValue> RedisValue::take(std::string* input) {
   std::string_view rest = *input;
   std::optional<RedisValue> value = resp::take(rest);
   if (value) input->erase(0, input->size() - rest.size());
+  return value;
+}
+
+std::optional<RedisValue> RedisValue::take_resp3(std::string_view* input) {
+  std::string_view rest = *input;
+  std::optional<RedisValue> value = resp::take(rest, /*allows_resp3=*/true);
+  if (value) *input = rest;
   return value;
 }
 
@@ -167,6 +178,14 @@ size_t RedisModel::transaction_members() const {
     }
   }
   return most;
+}
+
+size_t RedisModel::member_count() const {
+  size_t count = 0;
+  for (auto keys = states_.begin(); keys != states_.end() && count == 0; ++keys) {
+    for (const auto& [name, key] : *keys) count += key.members.size();
+  }
+  return count;
 }
 
 std::string RedisModel::describe() const {

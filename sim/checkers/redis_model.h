@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace vordb::sim {
@@ -36,6 +37,8 @@ struct RedisValue {
   static std::optional<RedisValue> parse(std::string_view encoded);
   // Removes the first reply from `input`. Returns nullopt if that is incomplete or malformed.
   static std::optional<RedisValue> take(std::string* input);
+  // Like take(), but also converts RESP3 to RESP2. A push becomes an array with the text ">".
+  static std::optional<RedisValue> take_resp3(std::string_view* input);
   // Whether the reply is an error with this code, such as "WRONGTYPE".
   bool is_error(std::string_view code) const { return type == '-' && text.starts_with(code); }
   // Whether `actual` equals this expected reply. Errors are compared by their codes.
@@ -70,6 +73,9 @@ class RedisModel {
   // With more possible states than this, the checks of a key are not worth their cost.
   static constexpr size_t kMaxStates = 64;
 
+  RedisModel() = default;
+  explicit RedisModel(std::set<RedisKeys> states) : states_(std::move(states)) {}
+
   // Executes a command, or queues it after MULTI. The arguments must be valid, and a script must be
   // one of RedisCommandGenerator. `now` bounds all clocks while the command runs. Keeps the states
   // that explain `reply`, or all if it is null. If none does, returns a reply that one would have.
@@ -81,6 +87,7 @@ class RedisModel {
   // command.
   size_t transaction_members() const;
   size_t state_count() const { return states_.empty() ? SIZE_MAX : states_.size(); }
+  size_t member_count() const;  // in the first state that has any
   std::string describe() const;
 
   // Returns a transaction that reads the whole key.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <initializer_list>
+#include <span>
 #include <utility>
 
 #include "absl/numeric/int128.h"
@@ -10,6 +11,9 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_format.h"
 #include "core/base/assert.h"
+#include "core/types/redis/commands/command_table.h"
+#include "core/types/redis/script/script.h"
+#include "sim/machine/sim_clock.h"
 
 namespace vordb::sim {
 
@@ -99,6 +103,37 @@ RedisValue substring(const std::string& text, int64_t start, int64_t end) {
   return bulk(start > end ? "" : text.substr(size_t(start), size_t(end - start + 1)));
 }
 
+void write_reply(const RedisValue& reply, redis::ReplyWriter& out) {
+  if (reply.type == '_') return out.null();
+  if (reply.type == '$') return out.bulk(reply.text);
+  if (reply.type != '*') return out.raw(reply.type + reply.text + "\r\n");
+  out.array(reply.items.size());
+  for (const RedisValue& item : reply.items) write_reply(item, out);
+}
+
+// Whether the word is a time that the model can add to another without an overflow.
+bool is_time(const std::string& word, int64_t min) {
+  const std::optional<int64_t> value = parse_redis_integer(word);
+  return value && *value >= min && *value < int64_t{1} << 44;
+}
+
+// Converts the options of SET or GETEX to upper case. Returns false if one is invalid.
+bool normalize_options(RedisCommand& command) {
+  const auto is_among = [](const std::string& word, std::initializer_list<std::string_view> names) {
+    return std::ranges::count(names, word) != 0;
+  };
+  for (size_t i = 2; i < command.size(); ++i) {
+    const bool is_value = i == 2 && command[0] == "SET";
+    if (!is_value) absl::AsciiStrToUpper(&command[i]);
+    const bool has_time = is_among(command[i], {"EX", "PX", "EXAT", "PXAT"});
+    // find_option() would mistake such a value for an option.
+    if (is_value == (has_time || is_among(command[i], {"NX", "XX", "GET", "KEEPTTL", "PERSIST"})) ||
+        (has_time && (++i == command.size() || !is_time(command[i], 1))))
+      return false;
+  }
+  return true;
+}
+
 // A choice between alternatives that the bounds of the time or a random draw leave open.
 struct Choice {
   size_t taken = 0;
@@ -114,9 +149,9 @@ class Execution {
   RedisOutcome finish(const RedisCommand& command) && {
     RedisValue reply = run(command);
     reveal_keys();
-    const bool is_inexact = !actual_ && command[0].ends_with("FLOAT") && reply.type == '$' &&
-                            parse_decimal(reply.text).value_or(1) % (kOne / 2) != 0;
-    return {std::move(keys_), std::move(reply), is_inexact};
+    is_inexact_ |= !actual_ && command[0].ends_with("FLOAT") && reply.type == '$' &&
+                   parse_decimal(reply.text).value_or(1) % (kOne / 2) != 0;
+    return {std::move(keys_), std::move(reply), is_inexact_};
   }
 
  private:
@@ -172,6 +207,7 @@ class Execution {
     if (is_any(command, {"SCAN", "KEYS", "RANDOMKEY"}))
       return actual_ && actual_->type != '-' ? *actual_ : array();
     if (command[0].starts_with("EVAL")) return run_script(command);
+    if (command[0] == kLuaCommand) return run_lua(command);
     if (is_any(command, {"SINTER", "SUNION", "SDIFF", "SINTERCARD"})) return combine_sets(command);
     if (is_any(command, {"DEL", "UNLINK", "EXISTS", "TOUCH", "MGET", "MSET", "MSETNX"}))
       return run_on_several_keys(command);
@@ -214,6 +250,29 @@ class Execution {
       }
     }
     return replies;
+  }
+
+  RedisValue run_lua(const RedisCommand& command) {
+    const auto handle = [&](redis::Arguments arguments, bool, redis::ReplyWriter& out) {
+      const std::optional<RedisCommand> known =
+          to_model_command({arguments.begin(), arguments.end()});
+      const RedisValue reply = known && (*known)[1] == command[2] ? run(*known) : error();
+      is_inexact_ |=
+          reply.type == '-' || reply.unordered_group != 0 || (*known)[0].ends_with("TTL");
+      write_reply(reply, out);
+    };
+    const uint64_t now_us = 0;
+    const NodeTime time(now_us);
+    SimClock clock(time);
+    redis::ScriptBudget budget(clock, {});
+    const std::vector<std::string_view> words(command.begin(), command.end());
+    std::string encoded;
+    redis::ReplyWriter out(&encoded, /*is_resp3=*/false);
+    actual_ = nullptr;
+    redis::run_script({words[1], std::span(words).subspan(2, 1), std::span(words).subspan(3)},
+                      handle, budget, out);
+    is_inexact_ |= budget.is_aborted() || command[1].find("random") != std::string::npos;
+    return RedisValue::parse(encoded).value_or(error());
   }
 
   RedisValue run_on_several_keys(const RedisCommand& command) {
@@ -409,10 +468,39 @@ class Execution {
   const RedisValue* actual_;
   std::vector<Choice>& choices_;
   size_t next_choice_ = 0;
+  bool is_inexact_ = false;
 };
 
 }  // namespace
 }  // namespace semantics
+
+std::optional<RedisCommand> to_model_command(RedisCommand command) {
+  using semantics::is_any;
+  const redis::Command* const row = redis::find_command(command[0]);
+  if (!row || !row->accepts(command.size())) return std::nullopt;
+  absl::AsciiStrToUpper(command.data());
+  bool is_known =
+      is_any(command, {"GET",     "GETDEL",   "STRLEN", "APPEND", "INCR", "DECR",      "TYPE",
+                       "PERSIST", "TTL",      "PTTL",   "SADD",   "SREM", "SISMEMBER", "SMISMEMBER",
+                       "SCARD",   "SMEMBERS", "HGET",   "HMGET",  "HDEL", "HLEN",      "HEXISTS",
+                       "HGETALL", "HKEYS",    "HVALS",  "HSETNX"});
+  if (is_any(command, {"DEL", "UNLINK", "EXISTS"})) {
+    is_known = command.size() == 2;
+  } else if (is_any(command, {"SET", "GETEX"})) {
+    is_known = semantics::normalize_options(command);
+  } else if (is_any(command, {"SETNX", "GETSET", "SETEX", "PSETEX"})) {
+    is_known = to_model_command({"SET", command[1], command.back()}) &&
+               (command.size() == 3 || semantics::is_time(command[2], 1));
+  } else if (is_any(command, {"EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT"})) {
+    absl::AsciiStrToUpper(&command.back());
+    is_known = command.size() <= 4 && semantics::is_time(command[2], 0);
+  } else if (is_any(command, {"INCRBY", "DECRBY", "HINCRBY"})) {
+    is_known = parse_redis_integer(command.back()).value_or(INT64_MIN) != INT64_MIN;
+  } else if (is_any(command, {"HSET", "HMSET"})) {
+    is_known = command.size() % 2 == 0;
+  }
+  return is_known ? std::optional(std::move(command)) : std::nullopt;
+}
 
 std::vector<RedisOutcome> possible_outcomes(const RedisKeys& keys, const RedisCommand& command,
                                             RedisTime now, const RedisValue* reply) {

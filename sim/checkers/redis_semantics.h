@@ -22,6 +22,14 @@ struct RedisOutcome {
 std::vector<RedisOutcome> possible_outcomes(const RedisKeys& keys, const RedisCommand& command,
                                             RedisTime now, const RedisValue* reply);
 
+// A user's script: {kLuaCommand, source, key, argument...}. The Lua interpreter is that of the
+// product, so no property depends on it.
+inline constexpr char kLuaCommand[] = "LUA";
+
+// Returns a user's single-key command in the form that the model expects. Returns nullopt if it is
+// invalid, or if the model cannot predict its reply exactly.
+std::optional<RedisCommand> to_model_command(RedisCommand command);
+
 // Accepts only the canonical decimal form, as Redis does.
 std::optional<int64_t> parse_redis_integer(const std::string& text);
 

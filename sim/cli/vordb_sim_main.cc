@@ -4,6 +4,7 @@
 //   vordb-sim run scenarios/one-node-crashes.json --seed 7 --trace run.txt
 //   vordb-sim swarm scenarios/one-node-crashes.json --seeds 1..1000 --jobs 2
 //   vordb-sim run scenarios/one-node-crashes.json --seed 7 --record run.rec
+//   vordb-sim serve scenarios/examples/lost-site.json --redis-port 6379 --record run.rec
 //   vordb-sim replay run.rec --from-event 2000 --until 2100 --verbose
 //   vordb-sim shrink run.rec -o small.rec
 //   vordb-sim debug small.rec
@@ -32,8 +33,8 @@ int main(int argc, char** argv) {
   for (int i = 1; i < argc; ++i) provenance.command += " " + shell_quote(argv[i]);
   CommandLine line("Run VorDB nodes in a deterministic simulation and check their behavior.");
   for (const auto add :
-       {add_run, add_swarm, add_replay, add_shrink, add_debug, add_blame, add_export, add_report,
-        add_promote, add_explore, add_mutants, add_settings})
+       {add_run, add_serve, add_swarm, add_replay, add_shrink, add_debug, add_blame, add_export,
+        add_report, add_promote, add_explore, add_mutants, add_settings})
     add(line);
   return line.run(argc, argv);
 }

@@ -46,8 +46,8 @@ std::optional<HttpResult> take_http_response(std::string* input) {
   return result;
 }
 
-void HttpClients::get(SimNode& node, std::string_view target,
-                      std::function<void(const HttpResult&)> done) {
+void HttpClients::send(SimNode& node, const std::string& method, std::string_view target,
+                       const std::string& body, Done done) {
   Request& request = requests_.emplace_back(Request{&node, node.start_id(), std::string(target)});
   const auto on_data = [&request, done = std::move(done)](std::string_view bytes) {
     const std::optional<HttpResult> result = take_http_response(&(request.input += bytes));
@@ -64,12 +64,12 @@ void HttpClients::get(SimNode& node, std::string_view target,
       return;
     findings_.record_violation(
         Property::kExactlyOneResponse,
-        absl::StrCat("n", server.number(), " closed the connection of GET ", request.target));
+        absl::StrCat("n", server.number(), " closed the connection of ", request.target));
   };
   request.socket = node.connect(kFirstHttpClient + count_++ % 16, Protocol::kHttp,
                                 {on_data, on_end}, /*has_lane=*/false);
   if (!request.socket) return requests_.pop_back();
-  request.socket->send(encode_http_request("GET", request.target, node.admin_secret()));
+  request.socket->send(encode_http_request(method, request.target, node.admin_secret(), body));
 }
 
 void HttpClients::collect() {

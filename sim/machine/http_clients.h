@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "sim/machine/node.h"
 
@@ -29,8 +30,14 @@ class HttpClients {
  public:
   explicit HttpClients(Findings& findings) : findings_(findings) {}
 
-  // Sends a GET request as admin. `done` is not called if the node stops or is out of connections.
-  void get(SimNode& node, std::string_view target, std::function<void(const HttpResult&)> done);
+  using Done = std::function<void(const HttpResult&)>;
+
+  // Sends a request as admin. `done` is not called if the node stops or is out of connections.
+  void send(SimNode& node, const std::string& method, std::string_view target,
+            const std::string& body, Done done);
+  void get(SimNode& node, std::string_view target, Done done) {
+    send(node, "GET", target, "", std::move(done));
+  }
   // Closes the connections that are done. Call periodically.
   void collect();
   bool is_waiting_for(const SimNode& node, std::string_view target) const;

@@ -495,7 +495,7 @@ SimNode::SimNode(uint32_t number, NodeOptions options, ProcessOptions process, N
       options_(std::move(options)),
       process_options_(std::move(process)),
       host_(host),
-      time_(host.now_us()),
+      time_(host.now_us(), process_options_.start_time_ms),
       knobs_(std::make_shared<const Knobs>()),
       disk_(disk_options(options_, number), host.chooser(), host.now_us()),
       binary_clients_(host, *this, host.findings(), host.now_us()) {
@@ -644,10 +644,13 @@ void SimNode::check_peer_counters() {
 
 // ---- Connections
 
+bool SimNode::is_listening(Port port) const {
+  return is_up_ &&
+         (port == Protocol::kHttp ? process_->is_listening_for_http : process_->is_listening);
+}
+
 SimLoop* SimNode::accepting_loop(Port port, uint32_t client) {
-  if (!is_up_ ||
-      !(port == Protocol::kHttp ? process_->is_listening_for_http : process_->is_listening))
-    return nullptr;
+  if (!is_listening(port)) return nullptr;
   const auto& shards = process_->runtime->shards();
   const auto emptiest = std::ranges::min_element(
       shards, {}, [&](const auto& shard) { return shard->connection_count(port); });

@@ -45,6 +45,7 @@ std::string address_of(uint32_t index);
 struct ProcessOptions {
   PeerOptions peers;
   ConnectionPlan connections;
+  uint64_t start_time_ms = NodeTime::kDefaultStartMs;
   std::string admin_secret;  // empty: authentication is disabled
 };
 
@@ -131,6 +132,7 @@ class SimNode final : private TcpMachine,
   }
 
   bool is_up() const { return is_up_; }
+  bool is_listening(Port port) const;
   uint64_t booted_at_us() const { return booted_at_us_; }
   // Identifies the current process. Changes whenever a process starts or ends.
   uint32_t start_id() const override { return start_id_; }

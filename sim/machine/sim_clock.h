@@ -14,14 +14,16 @@ namespace vordb::sim {
 // The time of one node, shared by the clocks of its shards.
 class NodeTime {
  public:
-  static constexpr uint64_t kEpochMs = 1'800'000'000'000;  // the start of every run, in 2027
+  static constexpr uint64_t kDefaultStartMs = 1'800'000'000'000;  // in 2027
+
+  // `start_ms` is the Unix time at which `now_us` is 0.
+  explicit NodeTime(const uint64_t& now_us, uint64_t start_ms = kDefaultStartMs)
+      : now_us_(now_us), start_ms_(start_ms) {}
 
   // The wall time of a clock without drift or steps.
-  static uint64_t true_ms(uint64_t now_us) { return kEpochMs + now_us / 1000; }
+  uint64_t true_ms() const { return start_ms_ + now_us_ / 1000; }
 
-  explicit NodeTime(const uint64_t& now_us) : now_us_(now_us) {}
-
-  uint64_t wall_ms() const { return uint64_t(int64_t(kEpochMs + local_us() / 1000) + offset_ms_); }
+  uint64_t wall_ms() const { return uint64_t(int64_t(start_ms_ + local_us() / 1000) + offset_ms_); }
   uint64_t monotonic_us() const { return local_us(); }
 
   void step(int64_t delta_ms) {
@@ -40,7 +42,7 @@ class NodeTime {
 
   // The furthest that the wall clock has been ahead of true_ms(); negative if it was always behind.
   int64_t highest_lead_ms() const {
-    return std::max(highest_lead_ms_, int64_t(wall_ms()) - int64_t(true_ms(now_us_)));
+    return std::max(highest_lead_ms_, int64_t(wall_ms()) - int64_t(true_ms()));
   }
   uint32_t step_count() const { return step_count_; }
 
@@ -57,6 +59,7 @@ class NodeTime {
   }
 
   const uint64_t& now_us_;
+  const uint64_t start_ms_;
   uint64_t base_us_ = 0;
   uint64_t base_local_us_ = 0;
   int64_t offset_ms_ = 0;

@@ -41,7 +41,7 @@ class SimTool final : public ToolEnv {
 
   // ---- ToolEnv
   uint64_t steady_ms() override { return now_us_ / 1000; }
-  uint64_t wall_ms() override { return NodeTime::true_ms(now_us_); }
+  uint64_t wall_ms() override { return node_->time().true_ms(); }
   void sleep_ms(uint64_t duration_ms) override;
   int timeout_ms() const override { return 15'000; }
   std::string user() const override { return ""; }

@@ -79,6 +79,8 @@ class TraceListener {
   // Reports the fields that the event changed in one actor (a state machine, such as a vnode).
   virtual void on_state_change(const EventSource& source, std::string_view actor,
                                std::vector<StateChange> changes) = 0;
+  // If false, the listener may not get the inputs, deliveries, changes and calls of this event.
+  virtual bool wants_details() const { return true; }
   // Returns true if on_state_change() needs the old and new values, and not only the field names.
   virtual bool wants_field_values() const { return false; }
 };
@@ -104,7 +106,9 @@ class Trace {
 
   // comment() and the report_*() methods only notify the observers and do not change the hash.
   // Check has_observers() before building expensive arguments for them.
-  bool has_observers() const { return sink_ != nullptr || listener_ != nullptr; }
+  bool has_observers() const {
+    return sink_ != nullptr || (listener_ != nullptr && listener_->wants_details());
+  }
   // Like note(), but does not add `text` to the hash.
   void comment(uint64_t time_us, const EventSource& source, std::string_view text,
                uint64_t duration_us = 0);

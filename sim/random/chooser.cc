@@ -201,7 +201,10 @@ void Chooser::look_ahead(StreamState& state, Draw& drawn) {
   const size_t end = std::min(script.size(), state.script_position + kLookAhead);
   size_t found = end;
   for (size_t at = state.script_position; at < end; ++at) {
-    if (timed && script[at].time_us > drawn.time_us + kMaxEarlyUs) break;
+    // A Redis client decides every few milliseconds whether to send, and must not do so early.
+    if ((timed || drawn.decision == Decision::kSendRedisRequest) &&
+        script[at].time_us > drawn.time_us + kMaxEarlyUs)
+      break;
     if (script[at].decision != drawn.decision) continue;
     if (timed && script[at].time_us > drawn.time_us && !is_due(script[at])) continue;
     const bool exact = script[at].time_us == drawn.time_us || (timed && is_due(script[at]));

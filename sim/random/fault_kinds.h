@@ -135,6 +135,9 @@ const char* to_string(CrashPoint point);
 // The maximum durations of transient faults, except for long ones (FaultPlan::long_fault_ms).
 inline constexpr uint64_t kMaxPauseUs = 5'000'000;
 inline constexpr uint64_t kMaxNetworkFaultUs = 6'000'000;
+// The duration that the trace reports for a scripted cut. The note kHealedNote ends it.
+inline constexpr uint64_t kUntilHealedUs = 1'000'000'000'000;
+inline constexpr char kHealedNote[] = "healed";
 // The maximum extra delay per message on a slow link.
 inline constexpr uint32_t kMaxSlowLinkUs = 400'000;
 

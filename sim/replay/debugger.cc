@@ -1,9 +1,12 @@
 #include "sim/replay/debugger.h"
 
 #include <algorithm>
+#include <array>
+#include <functional>
 #include <map>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
 
@@ -45,8 +48,7 @@ void Debugger::go_to(uint64_t event) {
     has_ended_ = event != 0;
     return;
   }
-  while (event_count() + 1 < event && advance(*world_))
-    causes_.push_back(world_->last_event().cause);
+  while (event_count() + 1 < event && advance(*world_)) record_cause();
   if (world_->has_ended()) {
     go_to(event_count());
     has_ended_ = true;
@@ -56,7 +58,7 @@ void Debugger::go_to(uint64_t event) {
   for (uint32_t node = 0; node < world_->node_count(); ++node)
     previous_.emplace_back(world_->node(node).start_id(), world_->node(node).shards());
   last_event_ = describe_next(*world_);
-  causes_.push_back(world_->last_event().cause);
+  record_cause();
 }
 
 std::vector<TimelineEvent> Debugger::event_details(const std::vector<uint64_t>& events) const {
@@ -94,12 +96,57 @@ std::optional<uint64_t> Debugger::find(
   return std::nullopt;
 }
 
+void Debugger::record_cause() {
+  const Event& event = world_->last_event();
+  causes_.push_back({event.cause, event.actor, event.kind});
+}
+
+std::optional<uint32_t> Debugger::concerned_client() const {
+  if (!last_event_) return std::nullopt;
+  if (last_event_->lane.kind == Lane::Kind::kClient) return last_event_->lane.index;
+  for (const Violation& violation : world_->violations()) {
+    const size_t at = violation.text.find("client ");
+    if (at != std::string::npos && absl::ascii_isdigit(violation.text[at + 7]))
+      return uint32_t(std::stoul(violation.text.substr(at + 7, 9)));
+  }
+  for (const TimelineNote& note : last_event_->notes) {
+    if (note.source.kind == EventSource::Kind::kClient) return note.source.index;
+  }
+  return std::nullopt;
+}
+
 std::vector<uint64_t> Debugger::causes(size_t max_events) const {
-  std::vector<uint64_t> chain;
-  for (uint64_t number = event_count(); number != 0 && chain.size() < max_events;
-       number = causes_[number - 1])
-    chain.push_back(number);
-  return chain;
+  const auto at = [this](uint64_t number) -> const Handled& { return causes_[number - 1]; };
+  // These recur by themselves, so their causes explain nothing.
+  const auto is_timer = [&](uint64_t number) {
+    return std::ranges::count(
+               std::array{EventKind::kTick, EventKind::kCheck, EventKind::kThink,
+                          EventKind::kRedisLoad, EventKind::kOpenLoop, EventKind::kBucketChange},
+               at(number).kind) != 0;
+  };
+  std::set<uint64_t, std::greater<>> events;
+  for (uint64_t number = event_count(); number != 0 && events.size() < max_events;
+       number = at(number).cause) {
+    events.insert(number);
+    if (is_timer(number)) break;
+  }
+  const std::optional<uint32_t> client = concerned_client();
+  const auto is_request = [&](uint64_t number) {
+    const uint64_t sender = at(number).cause;
+    return at(number).kind == EventKind::kRequest && sender != 0 &&
+           is_client_event(at(sender).kind) && at(sender).actor == client;
+  };
+  uint64_t request = client && std::ranges::none_of(events, is_request) ? event_count() : 0;
+  while (request != 0 && !is_request(request)) --request;
+  std::set<uint64_t> effects;
+  if (request != 0) effects = {request};
+  for (uint64_t number = request + 1;
+       request != 0 && number < event_count() && effects.size() < max_events; ++number) {
+    if (effects.contains(at(number).cause) && !is_timer(number)) effects.insert(number);
+  }
+  if (request != 0) events.insert(at(request).cause);
+  events.insert(effects.begin(), effects.end());
+  return {events.begin(), events.end()};
 }
 
 std::vector<Debugger::Field> Debugger::state(uint32_t node, size_t max_bytes) const {

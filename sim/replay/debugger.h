@@ -43,7 +43,9 @@ class Debugger {
   // Returns the number of the next event that satisfies `matches`, or nullopt if there is none.
   std::optional<uint64_t> find(const std::function<bool(const TimelineEvent&)>& matches) const;
 
-  // Returns the numbers of the last event and its transitive causes; at most `max_events`.
+  // Returns the numbers of the last event and its transitive causes, back to a client's request or
+  // a timer, newest first. If the event concerns a client whose request is not among them, as after
+  // a timeout, continues with that request and its effects. Each part has at most `max_events`.
   std::vector<uint64_t> causes(size_t max_events) const;
 
   struct Field {
@@ -79,6 +81,8 @@ class Debugger {
 
  private:
   absl::Status set_dropped(uint64_t id, bool is_dropped);
+  void record_cause();
+  std::optional<uint32_t> concerned_client() const;
   // Handles the next event. Returns false if there is none.
   bool advance(World& world) const;
   // Handles the next event, and returns its details; nullopt if there is none.
@@ -92,7 +96,12 @@ class Debugger {
   // The process and the shards of each node before the last event; empty at the start.
   std::vector<std::pair<uint32_t, std::vector<Shard>>> previous_;
   std::optional<TimelineEvent> last_event_;
-  std::vector<uint64_t> causes_;    // the cause of each handled event
+  struct Handled {
+    uint64_t cause = 0;
+    uint32_t actor = 0;
+    EventKind kind = EventKind::kTick;
+  };
+  std::vector<Handled> causes_;     // of each handled event
   std::set<uint64_t> dropped_ids_;  // ids of the arrival events of dropped messages
   bool has_ended_ = false;
 };

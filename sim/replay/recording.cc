@@ -12,6 +12,7 @@ namespace vordb::sim {
 namespace {
 
 constexpr size_t kDecisionsInBlock = 1 << 15;
+constexpr size_t kInputBytesInBlock = 1 << 20;
 
 void append_hash(std::string& out, const TraceHash& hash) {
   append_number(out, hash.high);
@@ -51,6 +52,9 @@ class Reader {
     }
     if (!has_run_frame) return absl::DataLossError("recording is truncated before its first frame");
     recording_.script->is_complete = recording_.end.has_value();
+    // A served run that was killed would never end.
+    if (auto& inputs = recording_.run.inputs; inputs && !recording_.end)
+      inputs->push_back({ExternalInput::Kind::kStop, inputs->empty() ? 0 : inputs->back().time_us});
     if (recording_.end && recording_.end->draws != decisions_)
       return frames_.corruption_error("decision count does not match the end frame");
     return absl::OkStatus();
@@ -68,6 +72,9 @@ class Reader {
         break;
       case FrameKind::kBlock:
         error = read_block(reader);
+        break;
+      case FrameKind::kInputs:
+        error = read_inputs(reader);
         break;
       case FrameKind::kEnd:
         error = read_end(reader);
@@ -136,6 +143,18 @@ class Reader {
     return "";
   }
 
+  std::string read_inputs(ContentReader& reader) {
+    if (!recording_.run.inputs) recording_.run.inputs.emplace();
+    while (reader.ok() && !reader.at_end()) {
+      const uint64_t kind = reader.read_number();
+      if (kind > uint64_t(ExternalInput::Kind::kStop)) return "unknown kind of input";
+      recording_.run.inputs->push_back({ExternalInput::Kind(kind), reader.read_number(),
+                                        uint32_t(reader.read_number()), reader.read_number(),
+                                        reader.read_string()});
+    }
+    return "";
+  }
+
   std::string read_end(ContentReader& reader) {
     RecordedEnd end;
     end.events = reader.read_number();
@@ -166,6 +185,17 @@ RecordingWriter::RecordingWriter(const RecordedRun& run, FrameSink out) : out_(s
   append_names<Decision>(content, kDecisions);
   append_string(content, provenance().version);
   out_(recording_header() + pack_frame(FrameKind::kRun, content));
+  if (!run.inputs) return;
+  out_(pack_frame(FrameKind::kInputs, ""));
+  for (const ExternalInput& input : *run.inputs) add_input(input);
+}
+
+void RecordingWriter::add_input(const ExternalInput& input) {
+  for (const uint64_t number :
+       {uint64_t(input.kind), input.time_us, uint64_t{input.machine}, input.connection})
+    append_number(buffered_inputs_, number);
+  append_string(buffered_inputs_, input.bytes);
+  if (buffered_inputs_.size() >= kInputBytesInBlock) flush();
 }
 
 void RecordingWriter::on_draw(const Draw& draw) {
@@ -184,6 +214,8 @@ uint64_t RecordingWriter::intern_stream(Stream stream, std::vector<Stream>& new_
 }
 
 void RecordingWriter::flush() {
+  if (!buffered_inputs_.empty())
+    out_(pack_frame(FrameKind::kInputs, std::exchange(buffered_inputs_, {})));
   if (buffered_draws_.empty() && marks_.empty()) return;
   std::vector<Stream> added;
   std::string slots;

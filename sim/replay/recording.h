@@ -3,8 +3,8 @@
 // different run. See docs/testing/simulation.md.
 //
 // The file has a header with the format version, followed by zstd-compressed, checksummed frames:
-// one run frame, blocks of decisions, and one end frame. The recording of an interrupted run has no
-// end frame.
+// one run frame, blocks of decisions and of external inputs, and one end frame. The recording of an
+// interrupted run has no end frame.
 #pragma once
 
 #include <array>
@@ -19,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "sim/machine/trace.h"
 #include "sim/random/chooser.h"
+#include "sim/scenario/external_input.h"
 #include "sim/world/run_result.h"
 
 namespace vordb::sim {
@@ -30,6 +31,7 @@ inline constexpr uint64_t kMarkInterval = 1000;
 struct RecordedRun {
   std::string scenario;  // the complete JSON text
   uint64_t seed = 0;
+  std::optional<std::vector<ExternalInput>> inputs = {};  // of a served run
   std::string version = {};  // the build that wrote the file; set only by read_recording()
 };
 
@@ -64,7 +66,8 @@ class RecordingWriter : public DecisionSink {
 
   void on_draw(const Draw& draw) override;
   void add_mark(const RecordedMark& mark) { marks_.push_back(mark); }
-  // Writes the buffered decisions and marks as one block.
+  void add_input(const ExternalInput& input);
+  // Writes the buffered inputs, decisions and marks.
   void flush();
   void finish(const RecordedEnd& end);
 
@@ -78,6 +81,7 @@ class RecordingWriter : public DecisionSink {
   uint32_t stream_count_ = 0;
   std::vector<Draw> buffered_draws_;  // since the last block
   std::vector<RecordedMark> marks_;
+  std::string buffered_inputs_;  // encoded
 };
 
 // Returns InvalidArgument if `bytes` is not a recording or has an unsupported format version, and

@@ -11,7 +11,7 @@
 
 namespace vordb::sim {
 
-enum class FrameKind : uint8_t { kRun = 1, kBlock = 2, kEnd = 3 };
+enum class FrameKind : uint8_t { kRun = 1, kBlock = 2, kEnd = 3, kInputs = 4 };
 
 std::string recording_header();
 std::string pack_frame(FrameKind kind, std::string_view content);

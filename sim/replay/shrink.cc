@@ -66,9 +66,9 @@ bool Shrinker::run_all() {
 }
 
 bool Shrinker::run_round() {
-  return remove_calls() && remove_faults() && remove_time() && remove_machines() &&
-         remove_clients() && reduce_settings() && remove_buckets() && reduce_waits() &&
-         simplify_values();
+  return remove_calls() && remove_redis_calls() && remove_faults() && remove_time() &&
+         remove_machines() && remove_clients() && reduce_settings() && remove_buckets() &&
+         reduce_waits() && simplify_values();
 }
 
 void Shrinker::begin_stage(const char* stage) {
@@ -287,6 +287,18 @@ bool Shrinker::remove_calls_by_time(size_t parts) {
   };
   const auto count = [&] { return size_t(size_.operations); };
   return minimize_list(count, without, calls_of, count() / parts);
+}
+
+bool Shrinker::remove_redis_calls() {
+  const auto without = [&](size_t begin, size_t end) {
+    std::vector<DecisionRef> all = find_decisions(best_.script(), kRedisCallDecisions);
+    sort_by_time(best_.script(), all);
+    return with_script(
+        without_redis_calls(best_.script(), std::span(all).subspan(begin, end - begin)));
+  };
+  return minimize_list(
+      [&] { return size_t(size_.redis_calls); }, without,
+      [](const CandidateRun& attempt) { return measure_size(attempt).redis_calls; });
 }
 
 // Old calls, calls of other clients and calls on other keys are rarely needed.

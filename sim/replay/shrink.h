@@ -72,6 +72,7 @@ class Shrinker {
   bool remove_fault_kinds();
   bool remove_call_groups(const std::function<uint64_t(const DecisionRef&)>& group_of);
   bool remove_calls_by_time(size_t parts);
+  bool remove_redis_calls();
   bool remove_machines();
   bool remove_clients();
   bool remove_buckets();

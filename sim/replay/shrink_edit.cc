@@ -198,6 +198,24 @@ std::shared_ptr<Script> without_calls(const Script& script, std::span<const Deci
   return copy;
 }
 
+std::shared_ptr<Script> without_redis_calls(const Script& script,
+                                            std::span<const DecisionRef> calls) {
+  const std::set<DecisionRef> removed(calls.begin(), calls.end());
+  std::shared_ptr<Script> edited = approximate_copy(script);
+  for (auto& [stream, drawn] : edited->streams) {
+    if (stream.kind != StreamKind::kRedis) continue;
+    std::vector<Draw> kept;
+    bool is_kept = true;
+    for (size_t index = 0; index < drawn.size(); ++index) {
+      if (drawn[index].decision == Decision::kSendRedisRequest)
+        is_kept = drawn[index].value != 0 && !removed.contains({stream, index});
+      if (is_kept) kept.push_back(drawn[index]);
+    }
+    drawn = std::move(kept);
+  }
+  return edited;
+}
+
 std::shared_ptr<Script> without_time(const Script& script, uint64_t begin_us, uint64_t end_us) {
   std::shared_ptr<Script> copy = approximate_copy(script);
   const uint64_t removed_us = end_us - begin_us;

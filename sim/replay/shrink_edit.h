@@ -27,6 +27,8 @@ inline constexpr Decision kFaultDecisions[] = {
 // Each nonzero decision of these kinds is a client call.
 inline constexpr Decision kCallDecisions[] = {Decision::kSendRequest, Decision::kPipelineRequest};
 
+inline constexpr Decision kRedisCallDecisions[] = {Decision::kSendRedisRequest};
+
 // Returns the nonzero decisions of the given kinds, grouped by stream. The final idle period of a
 // client that makes no more calls is excluded.
 std::vector<DecisionRef> find_decisions(const Script& script, std::span<const Decision> decisions);
@@ -45,6 +47,9 @@ std::shared_ptr<Script> with_values(const Script& script, std::span<const Decisi
                                     const std::function<uint64_t(uint64_t)>& transform);
 // Removes `calls`, which refer to kCallDecisions. The client's other calls keep their start times.
 std::shared_ptr<Script> without_calls(const Script& script, std::span<const DecisionRef> calls);
+// Like without_calls(), for references to kRedisCallDecisions.
+std::shared_ptr<Script> without_redis_calls(const Script& script,
+                                            std::span<const DecisionRef> calls);
 // Removes the interval from `begin_us` to `end_us`, shortening the waits that span it.
 std::shared_ptr<Script> without_time(const Script& script, uint64_t begin_us, uint64_t end_us);
 // Renumbers the random streams of network links after a change in the number of machines.

@@ -46,6 +46,7 @@ ShrinkSize measure_size(const CandidateRun& attempt) {
   size.decisions = attempt.result.random_draws;
   size.faults = find_decisions(attempt.script(), kFaultDecisions).size();
   size.operations = find_decisions(attempt.script(), kCallDecisions).size();
+  size.redis_calls = find_decisions(attempt.script(), kRedisCallDecisions).size();
   size.machines = attempt.result.nodes;
   size.clients = attempt.scenario.workload.clients;
   return size;

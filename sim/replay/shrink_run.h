@@ -30,9 +30,10 @@ struct CandidateRun {
 // The quantities that shrinking reduces.
 struct ShrinkSize {
   uint64_t events = 0;
-  uint64_t decisions = 0;   // random decisions made during the run
-  uint64_t faults = 0;      // injected faults, including random link and disk errors
-  uint64_t operations = 0;  // client calls in the load phase
+  uint64_t decisions = 0;    // random decisions made during the run
+  uint64_t faults = 0;       // injected faults, including random link and disk errors
+  uint64_t operations = 0;   // client calls in the load phase
+  uint64_t redis_calls = 0;  // pipelines, which `operations` excludes
   uint32_t machines = 0;
   uint32_t clients = 0;
 };

@@ -59,6 +59,8 @@ void TimelineWriter::on_event(const Event& event, uint64_t draws) {
   entry.draws = draws;
   entry.digest = event.digest;
   entry.lane = lane_of(event);
+  if (entry.lane.kind == Lane::Kind::kClient)
+    timeline_.clients = std::max(timeline_.clients, event.actor + 1);
   entry.start_id = event.start_id;
   entry.shard = event.kind == EventKind::kReply ? 0 : event.shard;
   entry.kind = event.kind;
@@ -83,9 +85,15 @@ void TimelineWriter::on_delivery(const PeerDelivery& delivery) {
 void TimelineWriter::on_note(const EventSource& source, std::string_view text,
                              uint64_t duration_us) {
   // The end time of a lasting fault is already known from its first note.
-  if (source.kind == EventSource::Kind::kFault && text != "ended")
+  if (source.kind == EventSource::Kind::kFault && text == kHealedNote) {
+    for (TimelineFault& fault : timeline_.faults) {
+      if (fault.end_us - fault.begin_us == kUntilHealedUs) fault.end_us = now_us_;
+    }
+  } else if (source.kind == EventSource::Kind::kFault && text != "ended")
     timeline_.faults.push_back(
         {source.name, std::string(text), number_, now_us_, now_us_ + duration_us});
+  if (source.kind == EventSource::Kind::kClient && in_bounds_)
+    timeline_.clients = std::max(timeline_.clients, source.index + 1);
   if (source.kind == EventSource::Kind::kRun && std::string_view(source.name) == "phase")
     enter_phase(text);
   if (source.kind == EventSource::Kind::kNode && source.name == std::string_view(kNodeStart))
@@ -128,13 +136,16 @@ std::string Timeline::title() const {
 }
 
 std::string Timeline::name_of(const Lane& lane) const {
+  if (lane.kind == Lane::Kind::kClient && client_names.contains(lane.index))
+    return client_names.at(lane.index);
   if (!is_flight_recording() || lane.kind == Lane::Kind::kRun) return lane.id();
   return (lane.kind == Lane::Kind::kClient ? "c@" : "") + node_ids[lane.index];
 }
 
 std::string Timeline::name_of(const EventSource& source) const {
-  if (!is_flight_recording()) return source.text();
   const bool is_client = source.kind == EventSource::Kind::kClient;
+  if (!is_flight_recording() && !(is_client && client_names.contains(source.index)))
+    return source.text();
   return name_of(Lane{is_client ? Lane::Kind::kClient : Lane::Kind::kNode, source.index});
 }
 
@@ -165,6 +176,10 @@ Timeline build_timeline(const Recording& recording, const Scenario& scenario,
   const RunResult result = replay.result();
   if (timeline.is_complete) verdict = replay.verdict();
   if (!verdict.is_match) timeline.divergence = verdict.text;
+  for (TimelineFault& fault : timeline.faults) {
+    if (fault.end_us - fault.begin_us == kUntilHealedUs) fault.end_us = result.simulated_us;
+  }
+  timeline.client_names = replay.world().application().client_names();
   timeline.outcome = result.outcome;
   timeline.violations = result.findings.violations();
   return timeline;

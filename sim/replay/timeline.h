@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -89,14 +90,16 @@ struct Timeline {
   uint64_t seed = 0;
   uint32_t nodes = 0;
   uint32_t clients = 0;
-  uint16_t shards = 0;                      // per node
-  std::vector<TimelineNote> initial_notes;  // before the first event
-  std::vector<TimelineEvent> events;        // consecutive; the first may have any number
-  std::vector<TimelineFault> faults;        // sorted by begin time
-  std::vector<TimelineDowntime> downtimes;  // sorted by begin time
-  bool is_complete = false;                 // the run ended within the bounds
-  RunOutcome outcome = RunOutcome::kPass;   // valid if `is_complete`
+  std::map<uint32_t, std::string> client_names;  // of the user's clients
+  uint16_t shards = 0;                           // per node
+  std::vector<TimelineNote> initial_notes;       // before the first event
+  std::vector<TimelineEvent> events;             // consecutive; the first may have any number
+  std::vector<TimelineFault> faults;             // sorted by begin time
+  std::vector<TimelineDowntime> downtimes;       // sorted by begin time
+  bool is_complete = false;                      // the run ended within the bounds
+  RunOutcome outcome = RunOutcome::kPass;        // valid if `is_complete`
   std::vector<Violation> violations;
+  uint64_t focus = 0;      // the event of the first anomaly, if that is known
   std::string divergence;  // how the replay differs from the recording; empty if it matches
 
   // For flight recordings only:
@@ -132,6 +135,7 @@ class TimelineWriter : public TraceListener {
   void on_note(const EventSource& source, std::string_view text, uint64_t duration_us) override;
   void on_state_change(const EventSource& source, std::string_view actor,
                        std::vector<StateChange> changes) override;
+  bool wants_details() const override { return in_bounds_ || number_ == 0; }
   bool wants_field_values() const override { return bounds_.include_values && in_bounds_; }
 
   // Sets the starting position for a run that resumes from a checkpoint after `events` events.

@@ -96,7 +96,7 @@ class Summarizer {
   }
 
   void add_note(const TimelineEvent& event, const TimelineNote& note) {
-    const std::string text = absl::StrCat(note.source.text(), ": ", note.text);
+    const std::string text = absl::StrCat(timeline_.name_of(note.source), ": ", note.text);
     switch (note.source.kind) {
       case EventSource::Kind::kClient:
         // The audit reads every key through every node, so show only a read that fails.
@@ -126,7 +126,7 @@ class Summarizer {
       add(event.time_us, text).important = false;
       return;
     }
-    const std::string prefix = note.source.text() + ": ";
+    const std::string prefix = timeline_.name_of(note.source) + ": ";
     const auto it = calls_.find(prefix + call.id);
     const bool sent = call.result == "sent";
     if (sent || it == calls_.end()) {

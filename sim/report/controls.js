@@ -195,10 +195,11 @@ function stepEvent(delta) {
   if (index >= 0 && index < start.run.count) select(start.run, index, true);
 }
 
+// Without a violation, goes to the first anomaly.
 function goToViolation() {
   for (const run of data.runs) {
-    for (const violation of run.violations) {
-      const index = violation.event - run.first;
+    for (const event of [...run.violations.map((violation) => violation.event), run.focus]) {
+      const index = event - run.first;
       if (index >= 0 && index < run.count) return select(run, index, true);
     }
   }
@@ -333,6 +334,7 @@ function goToFragment() {
   const index = match ? Number(match[1]) - run.first : -1;
   if (index >= 0 && index < run.count) select(run, index, true);
   else if (data.firstDifference > 0) goToDifference();
+  else goToViolation();
 }
 
 function init() {

@@ -9,7 +9,8 @@ function laneName(run, lane) {
     const ids = run.flight.node_ids;
     return lane <= run.nodes ? ids[lane - 1] : "c@" + ids[lane - 1 - run.nodes];
   }
-  return lane <= run.nodes ? "n" + (lane - 1) : "c" + (lane - 1 - run.nodes);
+  const named = run.client_names.find(([client]) => client === lane - 1 - run.nodes);
+  return named ? named[1] : lane <= run.nodes ? "n" + (lane - 1) : "c" + (lane - 1 - run.nodes);
 }
 
 // Returns the suffix that distinguishes two runs on one page.

@@ -170,7 +170,7 @@ function labelOf(run, index) {
     return notes.map((note) => note.source + (note.text === "" ? "" : ": " + note.text)).join("; ");
   }
   if (lane > run.nodes && notes.length > 0)
-    return notes[notes.length - 1].text.replace(/^call \d+ /, "");
+    return (notes.findLast((note) => note.text.startsWith("call ")) || notes[0]).text.replace(/^call \d+ /, "");
   if (kUnlabeledKinds.includes(kind)) return "";
   return titleOf(run, index);
 }

@@ -27,13 +27,13 @@ const view = {
 
 const laneKey = (run, lane) => run.index + ":" + lane;
 
-// Hides the lanes without activity, including clients that only have think events.
+// Hides the lanes without activity, including clients that only think or lose idle connections.
 function hideIdleLanes() {
-  const think = data.kinds.indexOf("think");
+  const idle = ["think", "disconnect"].map((name) => data.kinds.indexOf(name));
   for (const run of data.runs) {
     const busy = new Set([0]);
     for (let index = 0; index < run.count; ++index) {
-      if (run.kind[index] !== think || run.notesOf[index].length > 0) busy.add(run.lane[index]);
+      if (!idle.includes(run.kind[index]) || run.notesOf[index].length > 0) busy.add(run.lane[index]);
     }
     for (const message of run.messages) busy.add(message.from).add(message.to);
     for (let lane = 1; lane <= run.nodes + run.clients; ++lane) {

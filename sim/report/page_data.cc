@@ -63,6 +63,8 @@ class RunData {
                 {"seed", absl::StrCat(timeline_.seed)},
                 {"nodes", timeline_.nodes},
                 {"clients", timeline_.clients},
+                {"client_names", timeline_.client_names},
+                {"focus", timeline_.focus},
                 {"complete", timeline_.is_complete},
                 {"outcome", to_string(timeline_.outcome)},
                 {"divergence", timeline_.divergence},

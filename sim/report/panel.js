@@ -44,7 +44,7 @@ function showHeader() {
     }
     part.append(element("p.muted", run.recording + ": events " + run.first + " to " + run.last +
         (run.complete ? "" : " of a longer run") + ", " + run.nodes + " machines, " +
-        (run.flight ? "" : run.clients + " clients, ") + milliseconds(run.time[run.count - 1] - run.time[0])));
+        milliseconds(run.time[run.count - 1] - run.time[0])));
     if (run.index === 0 && data.provenance) part.append(element("p.muted", data.provenance));
     if (run.divergence !== "") {
       part.append(element("p.warn", "The replay does not match the recording: " + run.divergence));

@@ -119,6 +119,7 @@ absl::StatusOr<Scenario> parse_scenario(
   if (absl::Status status = check_against_schema(json); !status.ok()) return status;
   if (absl::Status status = check_site_names(json); !status.ok()) return status;
   Scenario scenario = read_scenario(json);
+  if (absl::Status status = read_timeline(json, scenario); !status.ok()) return status;
   if (absl::Status status = check_scenario(scenario); !status.ok()) return status;
   // Only editors use this key.
   json.erase("$schema");
@@ -133,6 +134,37 @@ bool is_site_required(const Scenario& scenario, uint32_t site) {
                      [&](const WorkloadBucket& bucket) { return bucket.site == site; });
 }
 
+bool has_random_clients(const Scenario& scenario) {
+  return scenario.redis.clients > 0 || scenario.backup_keys > 0 ||
+         std::ranges::any_of(scenario.workload.buckets,
+                             [](const WorkloadBucket& bucket) { return !bucket.is_scripted; });
+}
+
+bool may_inject(const Scenario& scenario, FaultKind kind) {
+  using Action = ScriptedStep::Action;
+  const auto injects = [kind](const ScriptedStep& step) {
+    if (step.action == Action::kLoseDisk) return kind == FaultKind::kWipe;
+    if (step.action == Action::kSetClock) return kind == FaultKind::kWrongClock;
+    return step.action >= Action::kJoin && step.fault == kind;
+  };
+  return scenario.faults.every_ms[size_t(kind)] > 0 ||
+         std::ranges::any_of(scenario.timeline, injects);
+}
+
+const char* why_fault_impossible(const Scenario& scenario, FaultKind kind) {
+  if (scenario.machine_count() == 1 && kind >= FaultKind::kCrashAll) return "needs several nodes";
+  if (kind >= FaultKind::kIsolateSite && scenario.sites.names.size() < 2)
+    return "needs several sites: set /sites/names";
+  if (removes_site(kind) && scenario.sites.are_zones) return "needs sites that are not zones";
+  const bool joins = kind == FaultKind::kJoin || kind == FaultKind::kReplace;
+  if (joins && scenario.nodes.spare_count == 0 && !scenario.workload.can_lose_sites)
+    return "needs spare nodes";
+  if (kind == FaultKind::kPowerLoss && scenario.durability == Scenario::Durability::kBuffered)
+    return "is not allowed with buffered durability, which may lose acknowledged writes on power "
+           "loss";
+  return nullptr;
+}
+
 bool has_only_planned_changes(const Scenario& scenario) {
   const FaultPlan& plan = scenario.faults;
   for (int kind = 0; kind < kFaultKinds; ++kind) {
@@ -140,7 +172,7 @@ bool has_only_planned_changes(const Scenario& scenario) {
   }
   return plan.targeted_crash_per_million == 0 && plan.max_random_knobs == 0 &&
          plan.fault_points_per_million == 0 && scenario.permanent_faults_ms == 0 &&
-         scenario.open_loop.rate == 0 && scenario.timeline.empty() &&
+         scenario.open_loop.rate == 0 && scenario.timeline.empty() && !scenario.inputs &&
          scenario.disk_capacity_bytes == 0 && scenario.sites.throttled_kbit_per_s == 0 &&
          scenario.connections.attack_per_million == 0;
 }

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,7 +17,9 @@
 #include "sim/machine/connection_plan.h"
 #include "sim/machine/cpu_cost.h"
 #include "sim/machine/link_matrix.h"
+#include "sim/machine/sim_clock.h"
 #include "sim/random/fault_kinds.h"
+#include "sim/scenario/external_input.h"
 #include "sim/scenario/scripted_step.h"
 #include "sim/workload/workload.h"
 
@@ -75,6 +78,7 @@ struct Scenario {
   uint64_t permanent_faults_ms = 0;  // length of the phase with permanent faults, or 0 to skip it
   uint64_t settle_ms = 2'000;        // fault-free time before the final read of all keys
   uint64_t converge_ms = 60'000;     // time limit for all replicas to converge
+  uint64_t start_time_ms = NodeTime::kDefaultStartMs;  // Unix time
   NodeOptions node;
   uint64_t disk_capacity_bytes = 0;  // 0: unlimited
   struct ClusterPlan {
@@ -95,6 +99,8 @@ struct Scenario {
   CpuCost cost;
   FaultPlan faults;
   std::vector<ScriptedStep> timeline;
+  // Set for a served run, whose load phase lasts until an input stops it. Not part of `text`.
+  std::optional<std::vector<ExternalInput>> inputs;
   bool enable_canary = false;  // fails one run in 100 on purpose, to test failure reporting
 
   // Coverage thresholds. A run or swarm (batch of runs) that misses one is reported as
@@ -108,13 +114,25 @@ struct Scenario {
     VORDB_FIELDS(CoverageThresholds, acknowledged_mutations, crashes, required_properties,
                  full_run_ms)
   } minimum;
+
+  uint32_t machine_count() const { return nodes.count + nodes.spare_count; }
   VORDB_FIELDS(Scenario, text, name, seed, duration_ms, permanent_faults_ms, settle_ms, converge_ms,
-               node, disk_capacity_bytes, nodes, sites, durability, workload, open_loop, redis,
-               backup_keys, connections, cost, faults, timeline, enable_canary, minimum)
+               start_time_ms, node, disk_capacity_bytes, nodes, sites, durability, workload,
+               open_loop, redis, backup_keys, connections, cost, faults, timeline, inputs,
+               enable_canary, minimum)
 };
 
 // Whether a bucket or the Redis clients depend on the site, so that it is never removed.
 bool is_site_required(const Scenario& scenario, uint32_t site);
+
+// Whether clients other than those of the timeline and of a served run send requests.
+bool has_random_clients(const Scenario& scenario);
+
+// Whether the fault can occur, at random or through a step.
+bool may_inject(const Scenario& scenario, FaultKind kind);
+
+// Returns a text such as "needs several nodes", or null if the cluster can have this fault.
+const char* why_fault_impossible(const Scenario& scenario, FaultKind kind);
 
 // Whether nothing fails in the scenario: its nodes at most restart, upgrade, join and leave.
 bool has_only_planned_changes(const Scenario& scenario);

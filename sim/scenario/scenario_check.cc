@@ -121,24 +121,10 @@ absl::Status check_bucket(const Scenario& scenario, size_t index) {
 
 // Rejects faults that can never fire or that the scenario cannot tolerate.
 absl::Status check_faults(const Scenario& scenario) {
-  const uint32_t machines = scenario.nodes.count + scenario.nodes.spare_count;
   for (int number = 0; number < kFaultKinds; ++number) {
-    const FaultKind kind = FaultKind(number);
-    if (scenario.faults.every_ms[size_t(number)] == 0) continue;
-    const std::string pointer = absl::StrCat("/faults/", fault_setting_name(kind));
-    if (machines == 1 && kind >= FaultKind::kCrashAll)
-      return setting_error(pointer, "needs several nodes");
-    if (kind >= FaultKind::kIsolateSite && scenario.sites.names.size() < 2)
-      return setting_error(pointer, "needs several sites: set /sites/names");
-    if (removes_site(kind) && scenario.sites.are_zones)
-      return setting_error(pointer, "must be 0 if the sites are zones");
-    const bool joins = kind == FaultKind::kJoin || kind == FaultKind::kReplace;
-    if (joins && scenario.nodes.spare_count == 0 && !scenario.workload.can_lose_sites)
-      return setting_error(pointer, "needs spare nodes");
-    if (kind == FaultKind::kPowerLoss && scenario.durability == Scenario::Durability::kBuffered)
-      return setting_error(
-          pointer,
-          "must be 0 with buffered durability, which may lose acknowledged writes on power loss");
+    const char* const problem = why_fault_impossible(scenario, FaultKind(number));
+    if (problem && scenario.faults.every_ms[size_t(number)] != 0)
+      return setting_error("/faults/" + fault_setting_name(FaultKind(number)), problem);
   }
   return absl::OkStatus();
 }
@@ -147,7 +133,7 @@ absl::Status check_open_loop(const Scenario& scenario) {
   const std::vector<WorkloadBucket>& buckets = scenario.workload.buckets;
   const size_t reserved = size_t(std::count_if(
       buckets.begin(), buckets.end(), [](const WorkloadBucket& plan) { return plan.open_loop; }));
-  if (reserved == buckets.size())
+  if (reserved != 0 && reserved == buckets.size())
     return setting_error("/buckets", "clients need a bucket without \"open_loop\": add one");
   const OpenLoopPlan& plan = scenario.open_loop;
   if (plan.rate == 0) return absl::OkStatus();
@@ -238,6 +224,10 @@ absl::Status check_scenario(const Scenario& scenario) {
                            absl::StrCat("\"", name, "\" is not a data command: use one of ",
                                         absl::StrJoin(redis_data_commands(), ", ")));
   }
+  if (scenario.workload.buckets.empty() &&
+      (scenario.workload.users != 0 ||
+       std::ranges::any_of(scenario.workload.weights, [](auto weight) { return weight != 0; })))
+    return setting_error("/buckets", "is required with /operations or /clients/users");
   if (scenario.workload.malicious_clients > scenario.workload.clients)
     return setting_error("/clients/malicious_clients", "must be at most /clients/count");
   if (scenario.permanent_faults_ms > 0 && scenario.nodes.count < 3)

@@ -7,7 +7,9 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
+#include "sim/scenario/step_text.h"
 
 namespace vordb::sim {
 
@@ -226,7 +228,7 @@ void read_faults(const Json& json, FaultPlan& faults) {
   }
 }
 
-ScriptedStep read_step(const Json& json) {
+ScriptedStep read_step(const Json& json, uint32_t node_count) {
   ScriptedStep step;
   const std::string action = string_member(json, "do");
   for (size_t i = 0; i < std::size(ScriptedStep::kFaultNames); ++i) {
@@ -239,6 +241,10 @@ ScriptedStep read_step(const Json& json) {
   read_number(json, "within_ms", step.within_ms);
   read_value(json, "node", step.node);
   read_value(json, "from", step.from);
+  // check_scripted_steps() reports an unknown name.
+  if (!step.node.empty()) step.machines = {parse_node_name(step.node, node_count).value_or(0)};
+  for (const std::string& name : step.from)
+    step.others.push_back(parse_node_name(name, node_count).value_or(0));
   read_number(json, "duration_ms", step.duration_ms);
   read_value(json, "bucket", step.bucket);
   read_value(json, "key", step.key);
@@ -255,23 +261,6 @@ ScriptedStep read_step(const Json& json) {
   read_value(json, "expect_excludes", step.expect_excludes);
   for (const auto& [name, value] : json.items()) step.given_settings.push_back(name);
   return step;
-}
-
-// Also adapts the defaults of other settings to the timeline.
-void read_timeline(const Json& json, Scenario& scenario) {
-  if (!json.contains("timeline")) return;
-  std::vector<WorkloadBucket>& buckets = scenario.workload.buckets;
-  for (const Json& step : json["timeline"]) {
-    scenario.timeline.push_back(read_step(step));
-    for (WorkloadBucket& bucket : buckets)
-      bucket.is_scripted |=
-          !json.contains("operations") || bucket.config.name == scenario.timeline.back().bucket;
-  }
-  if (!json.contains("duration_ms"))
-    scenario.duration_ms = std::max(scenario.duration_ms, scenario.timeline.back().at_ms);
-  if (std::none_of(buckets.begin(), buckets.end(),
-                   std::mem_fn(&WorkloadBucket::has_random_clients)))
-    scenario.minimum.acknowledged_mutations = 0;
 }
 
 void read_minimum(const Json& json, Scenario::CoverageThresholds& minimum) {
@@ -305,6 +294,36 @@ absl::Status check_site_names(const Json& json) {
   return absl::OkStatus();
 }
 
+absl::Status read_timeline(const Json& json, Scenario& scenario) {
+  WorkloadPlan& workload = scenario.workload;
+  uint64_t end_ms = 0;
+  for (const Json& item : child_of(json, "timeline")) {
+    absl::StatusOr<ScriptedStep> step = item.is_object()
+                                            ? read_step(item, scenario.nodes.count)
+                                            : parse_step(item.get<std::string>(), scenario);
+    if (!step.ok()) {
+      return absl::InvalidArgumentError(absl::StrCat("/timeline/", scenario.timeline.size(), " (",
+                                                     item.dump(), "): ", step.status().message()));
+    }
+    for (WorkloadBucket& bucket : workload.buckets)
+      bucket.is_scripted |= !json.contains("operations") || bucket.config.name == step->bucket;
+    end_ms = std::max(end_ms, step->at_ms) +
+             (step->action == ScriptedStep::Action::kWait ? step->duration_ms : 0);
+    scenario.timeline.push_back(*std::move(step));
+    workload.can_lose_sites |= removes_site(scenario.timeline.back().fault);
+  }
+  const bool ends_with_steps = !scenario.timeline.empty() &&
+                               !scenario.timeline.back().text.empty() && !json.contains("faults") &&
+                               !has_random_clients(scenario);
+  if (!json.contains("duration_ms"))
+    scenario.duration_ms = std::max(ends_with_steps ? 1 : scenario.duration_ms, end_ms);
+  if (!child_of(json, "minimum").contains("acknowledged") &&
+      (json.contains("timeline") || workload.buckets.empty()) &&
+      std::ranges::none_of(workload.buckets, &WorkloadBucket::has_random_clients))
+    scenario.minimum.acknowledged_mutations = 0;
+  return absl::OkStatus();
+}
+
 Scenario read_scenario(const Json& json) {
   Scenario scenario;
   scenario.name = string_member(json, "name");
@@ -313,6 +332,7 @@ Scenario read_scenario(const Json& json) {
   read_number(json, "permanent_faults_ms", scenario.permanent_faults_ms);
   read_number(json, "settle_ms", scenario.settle_ms);
   read_number(json, "converge_ms", scenario.converge_ms);
+  read_number(json, "start_time_ms", scenario.start_time_ms);
   read_value(json, "canary", scenario.enable_canary);
   read_nodes(child_of(json, "nodes"), scenario.nodes);
   read_node(child_of(json, "node"), scenario.node, scenario.durability);
@@ -338,7 +358,6 @@ Scenario read_scenario(const Json& json) {
   read_cost(child_of(json, "cost"), scenario.cost);
   read_faults(child_of(json, "faults"), scenario.faults);
   read_sites(json, scenario);
-  read_timeline(json, scenario);
   read_minimum(child_of(json, "minimum"), scenario.minimum);
   return scenario;
 }

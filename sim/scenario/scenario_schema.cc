@@ -96,7 +96,11 @@ absl::Status invalid_setting(const std::string& pointer, const std::string& prob
 
 // `pointer` is the JSON pointer of `value` in the scenario.
 absl::Status check_value(const Json& schema, const Json& value, const std::string& pointer) {
-  if (!meets_constraints(schema, value))
+  // The only setting with several types is a step, which is a string or an object.
+  if (schema.at("type").is_array() && !value.is_object())
+    return value.is_string() ? absl::OkStatus()
+                             : invalid_setting(pointer, "must be a string or an object");
+  if (!schema["type"].is_array() && !meets_constraints(schema, value))
     return invalid_setting(pointer, constraint_error(schema, value));
   absl::Status first_error;
   if (value.is_array()) {

@@ -6,6 +6,9 @@
 
 namespace vordb::sim {
 
+// Checks one step regardless of the others. The message begins with a setting and a colon.
+absl::Status check_step(const Scenario& scenario, const ScriptedStep& step);
+
 // Returns InvalidArgument, with a JSON pointer, for the first error.
 absl::Status check_scripted_steps(const Scenario& scenario);
 

@@ -85,7 +85,10 @@ std::string settings_page() {
                     setting.at("description").get<std::string>(), "\n");
     if (is_array)
       absl::StrAppend(&page, "An array of ", setting.at("minItems").dump(), " to ",
-                      setting.at("maxItems").dump(), " objects.\n");
+                      setting.at("maxItems").dump(),
+                      setting["items"].at("type").is_array()
+                          ? " strings, or objects with these settings.\n"
+                          : " objects.\n");
     add_table(is_array ? setting["items"] : setting, page);
   }
   return page;

@@ -1,6 +1,7 @@
 #include "sim/world/fault_injector.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <string>
 #include <utility>
 
@@ -106,7 +107,9 @@ void FaultInjector::set_disk_corrupt(uint32_t machine, bool corrupt, uint64_t no
   }
 }
 
+// A scripted step injects a fault only once.
 void FaultInjector::schedule_next(FaultKind kind) {
+  if (!is_enabled(kind)) return;
   host_.schedule_fault(
       kind, 0, 1 + timing_choices(kind).below(Decision::kFaultDelay, longest_wait_us(plan_, kind)),
       false);
@@ -290,22 +293,61 @@ void FaultInjector::pause(uint32_t machine, uint64_t now_us, uint64_t duration_u
                     duration_us);
 }
 
-void FaultInjector::partition(uint32_t machine, const std::vector<uint32_t>& others,
-                              const std::string& text, uint64_t duration_us) {
+void FaultInjector::stall_disk(uint32_t machine, uint64_t now_us, uint64_t duration_us) {
+  record_stall(now_us, duration_us);
+  disk_stall_end_us_ = std::max(disk_stall_end_us_, now_us + duration_us);
+  host_.machine(machine).disk().stall(now_us + duration_us);
+  host_.trace_fault(FaultKind::kSlowDisk,
+                    std::to_string(duration_us) + " us at n" + std::to_string(machine),
+                    duration_us);
+}
+
+void FaultInjector::fill_disk(uint32_t machine, SimDiskImage::SpaceLevel level,
+                              uint64_t duration_us) {
+  machine_faults_[machine].no_space.is_active = true;
+  host_.machine(machine).disk().set_space(level);
+  const std::string left = level == SimDiskImage::SpaceLevel::kFull ? "the disk is full"
+                           : level == SimDiskImage::SpaceLevel::kBelowReserve
+                               ? "free space is below the reserve"
+                               : "free space is below half of the reserve";
+  host_.trace_fault(FaultKind::kNoSpace, left + " at n" + std::to_string(machine), duration_us);
+  host_.schedule_fault(FaultKind::kNoSpace, machine, duration_us, true);
+}
+
+// The oracles treat an offset that the nodes tolerate as a step, and any other as a wrong clock.
+void FaultInjector::set_clock(uint32_t machine, int64_t offset_ms) {
+  const bool is_wrong = std::abs(offset_ms) > limits_.clock_offset_ms;
+  const int64_t tolerated_ms = is_wrong ? 0 : offset_ms;
+  NodeTime& time = host_.machine(machine).time();
+  time.step(tolerated_ms - std::exchange(machine_faults_[machine].clock_offset_ms, tolerated_ms));
+  time.set_error_ms(offset_ms - tolerated_ms);
+  has_wrong_clock_ |= is_wrong;
+  host_.trace_fault(FaultKind::kClockStep,
+                    "to " + std::to_string(offset_ms) + " ms at n" + std::to_string(machine), 0);
+}
+
+void FaultInjector::partition(const std::vector<uint32_t>& machines,
+                              const std::vector<uint32_t>& others, bool is_one_way,
+                              const std::string& text) {
   for (uint32_t other = 0; other < limits_.machines; ++other) {
-    if (!others.empty() && std::find(others.begin(), others.end(), other) == others.end()) continue;
-    host_.links().cut(kScriptedCutCause, machine, other, 0);
-    host_.links().cut(kScriptedCutCause, other, machine, 0);
+    if (others.empty() ? std::ranges::count(machines, other) != 0
+                       : std::ranges::count(others, other) == 0)
+      continue;
+    for (const uint32_t machine : machines) {
+      host_.links().cut(kScriptedCutCause, machine, other, 0);
+      if (!is_one_way) host_.links().cut(kScriptedCutCause, other, machine, 0);
+    }
   }
   ++scripted_partitions_;
   ++active_network_faults_;
-  host_.trace_fault(FaultKind::kSplit, text, duration_us);
+  host_.trace_fault(FaultKind::kSplit, text, kUntilHealedUs);
 }
 
 void FaultInjector::heal_partitions(uint64_t now_us) {
   host_.links().heal(kScriptedCutCause);
   active_network_faults_ -= std::exchange(scripted_partitions_, 0);
   network_fault_end_us_ = now_us;
+  host_.trace_fault(FaultKind::kSplit, kHealedNote, 0);
 }
 
 // Upgrades `machine`, or the next one that still runs the previous version.
@@ -345,27 +387,21 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
     case FaultKind::kSlowDisk: {
       const uint64_t duration_us =
           1000 + draw_length(injection_choices(kind), 100'000, 3'000'000, 300'000);
-      record_stall(now_us, duration_us);
-      disk_stall_end_us_ = std::max(disk_stall_end_us_, now_us + duration_us);
-      node.disk().stall(now_us + duration_us);
-      return host_.trace_fault(kind, std::to_string(duration_us) + " us" + where, duration_us);
+      return stall_disk(machine, now_us, duration_us);
     }
     case FaultKind::kNoSpace: {
-      machine_faults_[machine].no_space.is_active = true;
+      using Level = SimDiskImage::SpaceLevel;
       const bool full =
           !limits_.is_buffered && injection_choices(kind).chance(Decision::kIsDiskFull, 100'000);
       const bool little =
           !full && injection_choices(kind).chance(Decision::kIsBelowHalfReserve, 300'000);
-      node.disk().set_space(full     ? SimDiskImage::SpaceLevel::kFull
-                            : little ? SimDiskImage::SpaceLevel::kBelowHalfReserve
-                                     : SimDiskImage::SpaceLevel::kBelowReserve);
       const uint64_t duration_us = 1 + injection_choices(kind).below(Decision::kDuration, 500'000);
-      const char* const left = full     ? "the disk is full"
-                               : little ? "free space is below half of the reserve"
-                                        : "free space is below the reserve";
-      host_.trace_fault(kind, left + where, duration_us);
       record_and_rearm(kind, now_us, now_us + duration_us);
-      return host_.schedule_fault(kind, machine, duration_us, true);
+      return fill_disk(machine,
+                       full     ? Level::kFull
+                       : little ? Level::kBelowHalfReserve
+                                : Level::kBelowReserve,
+                       duration_us);
     }
     case FaultKind::kSyncFailure:
       node.disk().fail_next_write();

@@ -43,10 +43,15 @@ class FaultHost {
   virtual std::vector<uint32_t> machines_in_service() const = 0;
   // False while the machine is waiting to join, because a node with data or buckets cannot join.
   virtual bool accepts_clients(uint32_t machine) const = 0;
+  // Whether a user's client can connect, which it also can while the node hands over its homes.
+  virtual bool is_listening(uint32_t machine, Protocol protocol) const = 0;
+  // Schedules an event of a client that is not a native one.
+  virtual void schedule_wakeup(uint32_t client, uint64_t delay_us) = 0;
   virtual SimNode& machine(uint32_t index) = 0;
   virtual LinkMatrix& links() = 0;
   virtual ClockBounds clock_bounds() const = 0;
   virtual SimTcp& tcp() = 0;
+  virtual Trace& trace() = 0;
   // Whether hostile clients have just had all connections or buffer memory of a node.
   virtual bool is_flooded() const = 0;
   // Schedules the start of a fault, or its end if `is_end` is set.
@@ -91,10 +96,14 @@ class FaultInjector {
 
   // ---- Faults that a scenario's scripted steps can also inject.
   void pause(uint32_t machine, uint64_t now_us, uint64_t duration_us);
-  // Cuts `machine` off from `others`, or from all machines if that is empty, until
-  // heal_partitions() or stop(). `text` and `duration_us` are for the trace.
-  void partition(uint32_t machine, const std::vector<uint32_t>& others, const std::string& text,
-                 uint64_t duration_us);
+  void stall_disk(uint32_t machine, uint64_t now_us, uint64_t duration_us);
+  void fill_disk(uint32_t machine, SimDiskImage::SpaceLevel level, uint64_t duration_us);
+  // Sets the difference between the machine's wall clock and true time.
+  void set_clock(uint32_t machine, int64_t offset_ms);
+  // Cuts `machines` off from `others`, or from all other machines if that is empty, until
+  // heal_partitions() or stop(). `text` is for the trace.
+  void partition(const std::vector<uint32_t>& machines, const std::vector<uint32_t>& others,
+                 bool is_one_way, const std::string& text);
   void heal_partitions(uint64_t now_us);
   // Separates the machines from all others until they have given up waiting for them.
   void cut_off(FaultKind kind, const std::vector<uint32_t>& machines);

@@ -77,12 +77,15 @@ void append(std::vector<RedisCommand>& commands, const std::vector<RedisCommand>
 }  // namespace
 
 RedisLoad::RedisLoad(const Scenario& scenario, FaultHost& host, Chooser& chooser,
-                     Findings& findings)
+                     Findings& findings, RedisCallStats& stats, const uint64_t& now_us)
     : scenario_(scenario),
       host_(host),
       chooser_(chooser),
       findings_(findings),
-      first_connection_(scenario.workload.clients + scenario.open_loop.connections),
+      stats_(stats),
+      clock_us_(now_us),
+      first_connection_(scenario.workload.clients +
+                        (scenario.open_loop.rate == 0 ? 0 : scenario.open_loop.connections)),
       clients_(scenario.redis.clients),
       has_only_planned_changes_(has_only_planned_changes(scenario)),
       command_names_(scenario.redis.commands.empty() ? redis_data_commands()
@@ -140,7 +143,7 @@ RedisCommandGenerator RedisLoad::generator_for(const ChoiceStream& choices,
                                                const std::string& prefix) const {
   std::vector<std::string> keys = {prefix + "a", prefix + "b", prefix + "c"};
   std::string main_key = keys[choices.below(Decision::kKey, keys.size())];
-  return {choices, command_names_, NodeTime::true_ms(now_us_), std::move(main_key),
+  return {choices, command_names_, scenario_.start_time_ms + now_us_ / 1000, std::move(main_key),
           std::move(keys)};
 }
 
@@ -236,7 +239,8 @@ void RedisLoad::continue_contention(FaultHost& host, Chooser& chooser, uint32_t 
 
 RedisLoad::Connection RedisLoad::plan_contention(const ChoiceStream& choices,
                                                  ContendedKeys::KeyId key) {
-  const RedisCommandGenerator generator(choices, command_names_, NodeTime::true_ms(now_us_),
+  const RedisCommandGenerator generator(choices, command_names_,
+                                        scenario_.start_time_ms + now_us_ / 1000,
                                         contended_keys_.history(key).key());
   Connection connection{Action::kContended, contended_keys_.database(key), 0,
                         generator.atomic_commands(), key};
@@ -357,7 +361,8 @@ RedisLoad::Connection RedisLoad::plan_shared_audit(const ChoiceStream& choices,
                                                    const Client& client) const {
   const auto& [database, key] = *client.audited_key;
   std::vector<RedisCommand> commands;
-  const RedisCommandGenerator generator(choices, command_names_, NodeTime::true_ms(now_us_), key);
+  const RedisCommandGenerator generator(choices, command_names_,
+                                        scenario_.start_time_ms + now_us_ / 1000, key);
   for (int i = 0; i < 3 && client.audit_steps == kSharedAuditReads; ++i)
     append(commands, generator.atomic_commands());
   if (client.audit_steps != 0) append(commands, {{"SCARD", key}, {"HLEN", key}});
@@ -419,7 +424,7 @@ void RedisLoad::connect(SimNode& node, uint32_t client, const ChoiceStream& choi
     return node.submit_direct_request(first_connection_ + client, 0, std::move(request));
   }
   connection.socket = node.connect(first_connection_ + client, Protocol::kRedis,
-                                   observer_for(client), /*has_lane=*/false);
+                                   observer_for(client), /*has_lane=*/true);
   if (!connection.socket) return end_connection(clients_[client], /*has_crashed=*/true, findings_);
   if (connection.action == Action::kPublish)
     std::tie(connection.operation, connection.commands.emplace_back()) =
@@ -444,8 +449,42 @@ void RedisLoad::connect(SimNode& node, uint32_t client, const ChoiceStream& choi
     input.resize(received);
   }
   for (size_t i = setup.size(); i-- > 0;) input.insert(0, to_resp(setup[i]));
-  connection.socket->send(input);
-  if (connection.replies_until_disconnect == 0) connection.socket->close();
+  connection.output = std::move(input);
+  host_.schedule_wakeup(first_connection_ + client, 0);
+}
+
+void RedisLoad::on_wakeup(uint32_t client) {
+  std::optional<Connection>& connection = clients_[client - first_connection_].connection;
+  if (!connection || connection->output.empty()) return;
+  connection->call = ++last_call_;
+  connection->sent_us = clock_us_;
+  trace_redis_call(host_.trace(), clock_us_, client, connection->call, connection->commands,
+                   host_.machine(connection->node), "sent");
+  connection->socket->send(std::exchange(connection->output, {}));
+  if (connection->replies_until_disconnect == 0) connection->socket->close();
+}
+
+// A pipeline counts as one call, whose result is its first unavailability or else its last reply.
+void RedisLoad::record_calls(const Client& client) {
+  const Connection& connection = *client.connection;
+  if (connection.call == 0 || connection.commands.empty()) return;
+  const SimNode& node = host_.machine(connection.node);
+  const std::vector<RedisValue>& replies = connection.replies;
+  const auto failed = std::ranges::find_if(replies, [](const RedisValue& reply) {
+    return is_redis_rejection(reply) || reply.is_error("UNCERTAIN");
+  });
+  const RedisValue* const reply = failed != replies.end()                        ? &*failed
+                                  : replies.size() == connection.commands.size() ? &replies.back()
+                                                                                 : nullptr;
+  const char* const failure = connection.replies_until_disconnect ? "abandoned" : "disconnected";
+  if (!is_auditing_ && !connection.replies_until_disconnect)
+    record_redis_call(stats_, "random", node, connection.sent_us, clock_us_, reply, failure);
+  if (!host_.trace().has_observers()) return;
+  trace_redis_call(
+      host_.trace(), clock_us_, first_connection_ + uint32_t(&client - clients_.data()),
+      connection.call, connection.commands, node,
+      !reply ? failure
+             : (failed == replies.end() ? "ok: " : "") + format_redis_reply({'*', "", replies}));
 }
 
 ClientObserver RedisLoad::observer_for(uint32_t client) {
@@ -560,6 +599,7 @@ void RedisLoad::record_fallback(FaultHost& host, uint32_t machine, uint64_t key_
 }
 
 void RedisLoad::end_connection(Client& client, bool has_crashed, Findings& findings) {
+  record_calls(client);
   Connection& connection = *client.connection;
   RedisExchange exchange{std::move(connection.commands), {}, false, connection.time};
   if (connection.replies_until_disconnect) {

@@ -24,6 +24,7 @@
 #include "sim/checkers/redis_oracle.h"
 #include "sim/scenario/scenario.h"
 #include "sim/workload/redis_commands.h"
+#include "sim/world/application.h"
 #include "sim/world/contended_keys.h"
 #include "sim/world/fault_budget.h"
 #include "sim/world/fault_injector.h"
@@ -37,8 +38,13 @@ class RedisLoad {
   static constexpr uint64_t kStepUs = 5'000;
 
   // The arguments must outlive the object.
-  RedisLoad(const Scenario& scenario, FaultHost& host, Chooser& chooser, Findings& findings);
+  RedisLoad(const Scenario& scenario, FaultHost& host, Chooser& chooser, Findings& findings,
+            RedisCallStats& stats, const uint64_t& now_us);
 
+  // The number after that of its last client.
+  uint32_t end_of_clients() const { return first_connection_ + scenario_.redis.clients; }
+  // Sends the client's pipeline, in an event of its own so that diagrams show it as the sender.
+  void on_wakeup(uint32_t client);
   // Ends the connections whose node has crashed. If `is_loading`, idle clients may connect.
   void step(FaultHost& host, Chooser& chooser, uint64_t now_us, bool is_loading,
             Findings& findings);
@@ -98,6 +104,9 @@ class RedisLoad {
     uint32_t node = 0;
     uint32_t start_id = 0;  // identifies the node's process, to detect a restart
     std::unique_ptr<ClientSocket> socket = {};
+    std::string output = {};  // until the client's wakeup
+    uint64_t call = 0;
+    uint64_t sent_us = 0;
     std::string input = {};
     size_t setup_replies = 0;  // those to the login and to SELECT that have yet to arrive
     std::vector<RedisValue> replies = {};
@@ -141,6 +150,7 @@ class RedisLoad {
   void on_data(uint32_t client, std::string_view bytes);
   void on_end(uint32_t client);
   void end_connection(Client& client, bool has_crashed, Findings& findings);
+  void record_calls(const Client& client);
   void end_flush(const std::optional<RedisValue>& reply);
   void end_shared_audit(Client& client, const RedisExchange& exchange, Findings& findings);
   std::optional<RedisModel> state_of(const RedisExchange& snapshot) const;
@@ -152,6 +162,9 @@ class RedisLoad {
   FaultHost& host_;
   Chooser& chooser_;
   Findings& findings_;
+  RedisCallStats& stats_;
+  const uint64_t& clock_us_;
+  uint64_t last_call_ = 0;
   uint32_t first_connection_;  // Redis clients are numbered after all other clients
   std::vector<Client> clients_;
   std::array<bool, kCheckedDatabases> is_created_{};  // by database
@@ -170,8 +183,7 @@ class RedisLoad {
   bool is_corrupt_ = false;  // see begin_audit()
   std::vector<std::string> command_names_;
   ContendedKeys contended_keys_;
-  Subscribers subscribers_{first_connection_ + scenario_.redis.clients,
-                           !has_only_planned_changes(scenario_)};
+  Subscribers subscribers_{!has_only_planned_changes(scenario_)};
   uint64_t now_us_ = 0;  // at the last step()
   std::vector<Tally> tallies_;
   // The tally that currently receives updates, by database and kind.

@@ -28,7 +28,7 @@ bool has_write_operations(const WorkloadPlan& plan) {
 // Adds a coverage gap if the load had too few writes. Returns true if it added a gap that a swarm
 // may tolerate: the run was slow but not stalled, or ended early.
 bool check_write_count(const Scenario& scenario, RunResult& result) {
-  if (scenario.minimum.acknowledged_mutations == 0) return false;
+  if (scenario.minimum.acknowledged_mutations == 0 || scenario.inputs) return false;
   const uint64_t expected = result.is_node_lost ? 0 : required_writes(scenario);
   const uint64_t writes = result.clients.load_writes;
   if (writes == 0) {

@@ -3,15 +3,19 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "core/env/marks.h"
+#include "sim/checkers/anomaly_finder.h"
 #include "sim/checkers/findings.h"
 #include "sim/machine/message_coverage.h"
 #include "sim/machine/trace.h"
 #include "sim/random/fault_point_injector.h"
+#include "sim/scenario/scripted_step.h"
 #include "sim/workload/client.h"
+#include "sim/world/call_stats.h"
 #include "sim/world/fault_injector.h"
 #include "sim/world/sim_operator.h"
 #include "sim/world/site_monitor.h"
@@ -46,8 +50,12 @@ struct RunResult {
   MessageCoverage messages;
   std::array<uint64_t, kMarkCount> marks{};  // how often each was reached
   Findings findings;
-  std::vector<std::string> scripted_step_results;  // one line per finished step
-  std::vector<std::string> coverage_gaps;          // the coverage thresholds that were missed
+  uint64_t load_start_us = 0;
+  RedisCallStats redis_calls;
+  AnomalyReport anomalies;                             // of the timeline's clients and of real ones
+  std::map<size_t, StepResult> scripted_step_results;  // by index
+  std::vector<std::string> scripted_step_lines;        // one per finished step
+  std::vector<std::string> coverage_gaps;              // the coverage thresholds that were missed
   // The only coverage gap is the number of writes, and it is above zero unless disk corruption
   // ended the run.
   bool is_low_activity = false;

@@ -1,14 +1,18 @@
 #include "sim/world/scripted_step_runner.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "core/base/describe.h"
 #include "core/wire/request_body.h"
+#include "sim/scenario/scripted_step_check.h"
+#include "sim/scenario/step_text.h"
 #include "sim/workload/client_wire.h"
+#include "sim/world/sim_operator.h"
 
 namespace vordb::sim {
 
@@ -17,12 +21,10 @@ namespace {
 using StepAction = ScriptedStep::Action;
 
 constexpr uint64_t kStepRetryUs = 100'000;
+constexpr uint64_t kStepPollUs = 20'000;
+constexpr uint64_t kMaxStepUs = 300'000'000;
 
-template <typename T>
-std::string quoted_text(const T& value) {
-  constexpr size_t kMaxBytes = 200;
-  return debug_string(value, kMaxBytes);
-}
+std::string quoted_text(const std::string& value) { return format_redis_reply({'$', value}); }
 
 std::string encode_step(const ScriptedStep& step, uint32_t request_id) {
   pb::Request request;
@@ -40,6 +42,7 @@ std::string encode_step(const ScriptedStep& step, uint32_t request_id) {
 }
 
 std::string describe_step(const ScriptedStep& step) {
+  if (!step.text.empty()) return step.text;
   if (step.action == StepAction::kHeal) return step.name();
   std::string text = absl::StrCat(step.name(), " ");
   if (step.action == StepAction::kPartition) {
@@ -61,21 +64,24 @@ std::string describe_step(const ScriptedStep& step) {
   return absl::StrCat(text, " through ", step.node);
 }
 
-std::string describe_reply(const ClientReply& reply) {
+StepResult describe_reply(const ClientReply& reply) {
   switch (reply.kind) {
     case ClientReply::Kind::kError:
-      return absl::StrCat(reply.error.outcome == Outcome::kUnknown ? "unknown" : "rejected", " (",
-                          reply.error.message, ")");
+      return {reply.error.outcome == Outcome::kUnknown ? "unknown" : "rejected",
+              "(" + reply.error.message + ")"};
     case ClientReply::Kind::kNotFound:
-      return "not found";
+      return {"not found"};
     case ClientReply::Kind::kValue:
-      return quoted_text(reply.value);
-    case ClientReply::Kind::kMembers:
-      return quoted_text(reply.items);
+      return {format_redis_reply({'$', reply.value})};
+    case ClientReply::Kind::kMembers: {
+      RedisValue members{'*'};
+      for (const std::string& item : reply.items) members.items.push_back({'$', item});
+      return {format_redis_reply(members)};
+    }
     case ClientReply::Kind::kCounter:
-      return absl::StrCat(reply.counter);
+      return {absl::StrCat(reply.counter)};
     default:
-      return "ok";
+      return {"ok"};
   }
 }
 
@@ -106,140 +112,321 @@ std::string unmet_expectation(const ScriptedStep& step, const ClientReply& reply
 
 }  // namespace
 
-uint32_t ScriptedStepRunner::node_of(const std::string& name) const {
-  return parse_node_name(name, scenario_.nodes.count).value();
+ScriptedStepRunner::ScriptedStepRunner(const Scenario& scenario, ScriptedStepHost& host)
+    : scenario_(scenario), host_(host) {
+  for (const ScriptedStep& step : scenario.timeline) steps_.push_back({step});
 }
 
-void ScriptedStepRunner::start(ScriptedStepHost& host) {
-  start_us_ = host.now_us();
-  for (uint32_t index = 0; index < scenario_.timeline.size(); ++index)
-    host.schedule_step(index, start_us_ + scenario_.timeline[index].at_ms * 1000);
-}
-
-void ScriptedStepRunner::stop(ScriptedStepHost& host) {
-  for (const uint32_t machine : std::exchange(stopped_nodes_, {})) host.schedule_boot(machine, 0);
-}
-
-void ScriptedStepRunner::run_step(ScriptedStepHost& host, uint32_t index) {
-  const ScriptedStep& step = scenario_.timeline[index];
-  if (step.action == StepAction::kHeal) return inject_fault(host, index);
-  const uint32_t node = node_of(step.node);
-  if (!host.is_serving_member(node)) return postpone(host, index, step.node + " is not a member");
-  const bool needs_process =
-      step.action == StepAction::kRequest || step.action == StepAction::kPause;
-  if (needs_process && !host.machine(node).is_up())
-    return postpone(host, index, step.node + " is down");
-  step.action == StepAction::kRequest ? send_request(host, index) : inject_fault(host, index);
-}
-
-void ScriptedStepRunner::inject_fault(ScriptedStepHost& host, uint32_t index) {
-  const std::vector<ScriptedStep>& steps = scenario_.timeline;
-  const ScriptedStep& step = steps[index];
-  finish(host, index, "");
-  if (step.action == StepAction::kHeal) return host.faults().heal_partitions(host.now_us());
-  const uint32_t node = node_of(step.node);
-  if (step.action == StepAction::kPartition) {
-    const auto heal =
-        std::find_if(steps.begin() + index, steps.end(),
-                     [](const ScriptedStep& later) { return later.action == StepAction::kHeal; });
-    std::vector<uint32_t> others;
-    others.reserve(step.from.size());
-    for (const std::string& name : step.from) others.push_back(node_of(name));
-    const uint64_t end_ms = heal == steps.end() ? scenario_.duration_ms : heal->at_ms;
-    host.faults().partition(node, others, describe_step(step), (end_ms - step.at_ms) * 1000);
-  } else if (step.action == StepAction::kPause) {
-    host.faults().pause(node, host.now_us(), step.duration_ms * 1000);
-  } else if (step.action == StepAction::kRestart) {
-    stopped_nodes_.erase(node);
-    host.schedule_boot(node, 0);
-  } else {
-    stopped_nodes_.insert(node);
-    host.crash(node, SimDiskImage::CrashKind::kKill, step.name());
-    if (step.action == StepAction::kLoseDisk) host.replace_disk(node);
+void ScriptedStepRunner::start() {
+  start_us_ = host_.now_us();
+  for (uint32_t index = 0; index < steps_.size(); ++index) {
+    if (index == 0 || !steps_[index].follows_previous)
+      host_.schedule_step(index, start_us_ + steps_[index].at_ms * 1000);
   }
 }
 
-void ScriptedStepRunner::send_request(ScriptedStepHost& host, uint32_t index) {
-  const ScriptedStep& step = scenario_.timeline[index];
-  if (!host.machine(node_of(step.node))
-           .submit_request(
-               {scenario_.workload.clients + index, index + 1, encode_step(step, index + 1)}))
-    return postpone(host, index, step.node + " is stopping");
-  pending_requests_[index] = host.now_us();
+void ScriptedStepRunner::add_line(const std::string& line) {
+  absl::StatusOr<ScriptedStep> step = parse_step(line, scenario_);
+  if (!step.ok()) return host_.trace_step(absl::StrCat("error: ", step.status().message()));
+  if (const std::string problem(check_step(scenario_, *step).message()); !problem.empty())
+    return host_.trace_step("error" + problem.substr(problem.find(':')));
+  step->follows_previous &= steps_.size() > scenario_.timeline.size() && !steps_.back().is_finished;
+  if (!step->follows_previous)
+    host_.schedule_step(uint32_t(steps_.size()),
+                        std::max(host_.now_us(), start_us_ + step->at_ms * 1000));
+  steps_.push_back({*std::move(step)});
 }
 
-void ScriptedStepRunner::record_response(ScriptedStepHost& host, uint32_t client,
-                                         std::string_view bytes) {
+void ScriptedStepRunner::stop() {
+  is_stopped_ = true;
+  for (const uint32_t machine : std::exchange(stopped_nodes_, {})) host_.schedule_boot(machine, 0);
+}
+
+void ScriptedStepRunner::run_step(uint32_t index) {
+  Step& step = steps_[index];
+  if (is_stopped_ || (step.is_finished && step.every_ms == 0)) return;
+  if (step.poll) {
+    host_.schedule_step(index,
+                        host_.now_us() + (step.every_ms == 0 ? kStepPollUs : 1000 * step.every_ms));
+    return step.poll();
+  }
+  step.start_us = host_.now_us();
+  begin(index);
+  if (step.poll)
+    host_.schedule_step(
+        index, host_.now_us() + (step.action == StepAction::kWait ? 1000 * step.duration_ms : 0));
+}
+
+void ScriptedStepRunner::begin(uint32_t index) {
+  Step& step = steps_[index];
+  Application& application = host_.application();
+  if (!step.client.empty() && step.machines.empty() && !application.is_known(step.client))
+    return postpone(index, absl::StrCat("it needs a node, as in ", step.client, "@n0: COMMAND"));
+  switch (step.action) {
+    case StepAction::kRedis:
+      return send_command(index);
+    case StepAction::kReceive:
+      return finish(index, application.take_messages(step.client));
+    case StepAction::kHttp:
+      return send_http(index);
+    case StepAction::kWait:
+      return await(index, [] { return ""; });
+    case StepAction::kAwaitSettled:
+      return await(index, [this] { return host_.why_not_quiescent(); });
+    case StepAction::kHeal:
+      finish(index);
+      return host_.faults().heal_partitions(host_.now_us());
+    case StepAction::kInject:
+      host_.schedule_fault(step.fault, 0, 0, /*is_end=*/false);
+      return finish(index);
+    case StepAction::kJoin:
+    case StepAction::kLeave:
+    case StepAction::kDestroy:
+      if (std::ranges::any_of(step.machines, [&](uint32_t machine) {
+            return host_.change_member(step.fault, machine);
+          }))
+        return finish(index);
+      return postpone(index, step.action == StepAction::kJoin
+                                 ? "it is a member already, or its site is still being removed"
+                                 : "it is not a running member, or too few members would remain");
+    default:
+      break;
+  }
+  std::vector<uint32_t> machines = step.machines;
+  const bool needs_process = step.action == StepAction::kRequest ||
+                             step.action == StepAction::kPause ||
+                             step.action == StepAction::kStopAndStart;
+  const std::string first = machine_name(machines[0]);
+  std::erase_if(machines, [this](uint32_t machine) {
+    return std::ranges::count(host_.machines_in_service(), machine) == 0 ||
+           !host_.is_admitted(machine);
+  });
+  if (machines.empty()) return postpone(index, first + " is not a member");
+  std::erase_if(machines,
+                [&](uint32_t machine) { return needs_process && !host_.machine(machine).is_up(); });
+  if (machines.empty()) return postpone(index, first + " is down");
+  step.action == StepAction::kRequest ? send_request(index) : inject_fault(index, machines);
+}
+
+void ScriptedStepRunner::inject_fault(uint32_t index, const std::vector<uint32_t>& machines) {
+  const Step& step = steps_[index];
+  FaultInjector& faults = host_.faults();
+  const uint64_t duration_us = step.duration_ms * 1000;
+  switch (step.action) {
+    case StepAction::kPartition:
+      faults.partition(step.machines, step.others, step.is_one_way, describe_step(step));
+      break;
+    case StepAction::kPause:
+      for (const uint32_t machine : machines) faults.pause(machine, host_.now_us(), duration_us);
+      break;
+    case StepAction::kStallDisk:
+      for (const uint32_t machine : machines)
+        faults.stall_disk(machine, host_.now_us(), duration_us);
+      break;
+    case StepAction::kFillDisk:
+      for (const uint32_t machine : machines)
+        faults.fill_disk(machine, SimDiskImage::SpaceLevel::kBelowReserve, duration_us);
+      break;
+    case StepAction::kSetClock:
+      for (const uint32_t machine : machines) faults.set_clock(machine, step.clock_offset_ms);
+      break;
+    default:
+      return change_processes(index, machines);
+  }
+  finish(index);
+}
+
+void ScriptedStepRunner::change_processes(uint32_t index, const std::vector<uint32_t>& machines) {
+  const Step& step = steps_[index];
+  if (step.action == StepAction::kLoseDisk && !host_.replace_disks(machines))
+    return postpone(index, "no member would keep an intact disk");
+  if (step.action == StepAction::kStopAndStart) {
+    // One node at a time, as in a rolling restart.
+    return await(index, [this, machines, next = size_t{0}]() mutable -> std::string {
+      if (std::string obstacle = next == 0 ? "" : why_not_serving(machines[next - 1]);
+          !obstacle.empty() || next == machines.size())
+        return obstacle;
+      host_.restart(machines[next]);
+      return machine_name(machines[next++]) + " is stopping";
+    });
+  }
+  for (const uint32_t machine : machines) {
+    if (step.action == StepAction::kStart) {
+      stopped_nodes_.erase(machine);
+      host_.schedule_boot(machine, 0);
+      continue;
+    }
+    stopped_nodes_.insert(machine);
+    if (step.action == StepAction::kStop) host_.restart(machine);
+    if (step.action == StepAction::kCrash)
+      host_.crash(machine, SimDiskImage::CrashKind::kKill, "crash");
+    if (step.action == StepAction::kPowerOff)
+      host_.crash(machine, SimDiskImage::CrashKind::kPowerLoss, "power loss");
+  }
+  if (step.text.empty() || (step.action != StepAction::kStart && step.action != StepAction::kStop))
+    return finish(index);
+  await(index, [this, machines, stops = step.action == StepAction::kStop]() -> std::string {
+    for (const uint32_t machine : machines) {
+      const SimNode& node = host_.machine(machine);
+      if (stops ? node.is_up()
+                : !node.is_up() || !std::ranges::all_of(node.shards(), &Shard::is_ready))
+        return machine_name(machine) + (stops ? " is still running" : " is not ready");
+    }
+    return "";
+  });
+}
+
+std::string ScriptedStepRunner::why_not_serving(uint32_t machine) const {
+  const SimNode& node = host_.machine(machine);
+  const auto is_current = [](const Shard& shard) {
+    return shard.is_ready() && shard.stats(0).catching_up_vnodes == 0 &&
+           !shard.configuration()->is_stopping(shard.node());
+  };
+  return node.is_up() && !node.is_stopping() && std::ranges::all_of(node.shards(), is_current)
+             ? ""
+             : machine_name(machine) + " has not caught up";
+}
+
+void ScriptedStepRunner::await(uint32_t index, std::function<std::string()> obstacle) {
+  steps_[index].poll = [this, index, obstacle = std::move(obstacle)] {
+    const std::string reason = obstacle();
+    if (reason.empty()) return finish(index);
+    if (host_.now_us() > steps_[index].start_us + kMaxStepUs)
+      postpone(index, absl::StrCat("after ", kMaxStepUs / 1'000'000, " s, ", reason));
+  };
+}
+
+// A repeated command is skipped while the client waits for the previous reply.
+void ScriptedStepRunner::send_command(uint32_t index) {
+  Step& step = steps_[index];
+  if (step.every_ms == 0) {
+    return host_.application().send(
+        step.client, step.machines, step.command,
+        [this, index](const StepResult& result) { finish(index, result); });
+  }
+  step.poll = [this, &step] {
+    if (!host_.application().is_waiting(step.client))
+      host_.application().send(step.client, step.machines, step.command, [](const StepResult&) {});
+  };
+  finish(index);
+}
+
+void ScriptedStepRunner::send_http(uint32_t index) {
+  Step& step = steps_[index];
+  const auto machine = std::ranges::find_if(
+      step.machines, [this](uint32_t each) { return host_.is_listening(each, Protocol::kHttp); });
+  if (machine == step.machines.end()) return finish(index, {"(refused)"});
+  SimNode& node = host_.machine(*machine);
+  const auto done = [this, index, &step](const HttpResult& response) {
+    if (step.is_finished) return;
+    if (!step.text.starts_with("check") || response.status != 200)
+      return finish(index, {std::to_string(response.status),
+                            std::string(absl::StripAsciiWhitespace(response.body))});
+    const auto health = nlohmann::json::parse(response.body);
+    finish(index,
+           {health["status"],
+            health["problems"].empty() ? health["summary"] : health["problems"][0]["message"]});
+  };
+  host_.http().send(node, step.command[0], step.command[1], step.command[2], done);
+  step.poll = [this, index, &step, &node, start_id = node.start_id()] {
+    if (node.start_id() != start_id) return finish(index, {"(disconnected)"});
+    if (host_.now_us() > step.start_us + kMaxStepUs) finish(index, {"(timeout)"});
+  };
+}
+
+void ScriptedStepRunner::send_request(uint32_t index) {
+  const Step& step = steps_[index];
+  if (!host_.machine(step.machines[0])
+           .submit_request(
+               {scenario_.workload.clients + index, index + 1, encode_step(step, index + 1)}))
+    return postpone(index, machine_name(step.machines[0]) + " is stopping");
+  pending_requests_[index] = host_.now_us();
+}
+
+void ScriptedStepRunner::record_response(uint32_t client, std::string_view bytes) {
   const uint32_t index = client - scenario_.workload.clients;
   const std::optional<DecodedResponse> response = decode_client_response(bytes);
   if (!response || pending_requests_.erase(index) == 0)
-    return host.findings().record_violation(Property::kExactlyOneResponse,
-                                            "a response matches no timeline request");
-  check_response(host, index, response->reply);
+    return host_.findings().record_violation(Property::kExactlyOneResponse,
+                                             "a response matches no timeline request");
+  check_response(index, response->reply);
 }
 
-void ScriptedStepRunner::record_crash(ScriptedStepHost& host, uint32_t machine) {
+void ScriptedStepRunner::record_crash(uint32_t machine) {
   for (const auto& [index, sent_us] : std::map(pending_requests_)) {
-    if (node_of(scenario_.timeline[index].node) != machine) continue;
+    if (steps_[index].machines[0] != machine) continue;
     pending_requests_.erase(index);
-    check_response(host, index,
-                   ClientReply::from_error(
-                       {ErrorCode::kUnavailable, Outcome::kUnknown, "the node crashed", ""}));
+    check_response(index, ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kUnknown,
+                                                   "the node crashed", ""}));
   }
 }
 
-void ScriptedStepRunner::check_deadlines(ScriptedStepHost& host) const {
+void ScriptedStepRunner::check_deadlines() const {
   const uint64_t timeout_us = scenario_.workload.response_deadline_ms * 1000;
   for (const auto& [index, sent_us] : pending_requests_) {
-    if (host.now_us() <= std::max(sent_us, host.faults().stalled_until_us()) + timeout_us) continue;
-    host.findings().record_violation(
+    if (host_.now_us() <= std::max(sent_us, host_.faults().stalled_until_us()) + timeout_us)
+      continue;
+    host_.findings().record_violation(
         Property::kResponseWithinDeadline,
         absl::StrCat("/timeline/", index, " has been waiting for a response since ", sent_us));
   }
 }
 
-void ScriptedStepRunner::check_response(ScriptedStepHost& host, uint32_t index,
-                                        const ClientReply& reply) {
-  const ScriptedStep& step = scenario_.timeline[index];
+void ScriptedStepRunner::check_response(uint32_t index, const ClientReply& reply) {
+  const Step& step = steps_[index];
   const std::string expected = unmet_expectation(step, reply);
   // A write that may have been applied must not be repeated.
   const bool is_repeatable =
       !mutates(step.operation) ||
       (reply.kind == ClientReply::Kind::kError && reply.error.outcome == Outcome::kRejected);
-  if (!expected.empty() && is_repeatable && schedule_retry(host, index)) return;
-  finish(host, index, describe_reply(reply));
-  host.findings().record_check(Property::kTimelineExpectations, true);
-  if (expected.empty()) return;
-  host.findings().record_violation(
-      Property::kTimelineExpectations,
-      absl::StrCat("/timeline/", index, ": ", describe_step(step), " returned ",
-                   describe_reply(reply), "; expected ", expected));
+  if (expected.empty() || !is_repeatable || !schedule_retry(index))
+    finish(index, describe_reply(reply), expected);
 }
 
-bool ScriptedStepRunner::schedule_retry(ScriptedStepHost& host, uint32_t index) {
-  const ScriptedStep& step = scenario_.timeline[index];
-  const uint64_t deadline_us = start_us_ + (step.at_ms + step.within_ms) * 1000;
-  if (host.now_us() >= deadline_us) return false;
-  host.schedule_step(index, std::min(deadline_us, host.now_us() + kStepRetryUs));
+bool ScriptedStepRunner::schedule_retry(uint32_t index) {
+  const uint64_t deadline_us = start_us_ + (steps_[index].at_ms + steps_[index].within_ms) * 1000;
+  if (host_.now_us() >= deadline_us) return false;
+  host_.schedule_step(index, std::min(deadline_us, host_.now_us() + kStepRetryUs));
   return true;
 }
 
-void ScriptedStepRunner::postpone(ScriptedStepHost& host, uint32_t index,
-                                  const std::string& reason) {
-  if (schedule_retry(host, index)) return;
-  finish(host, index, "could not run");
-  host.findings().record_violation(
-      Property::kTimelineStepsRun,
-      absl::StrCat("/timeline/", index, ": ", describe_step(scenario_.timeline[index]),
-                   " could not run because ", reason, "; change at_ms, or raise within_ms"));
+void ScriptedStepRunner::postpone(uint32_t index, const std::string& reason) {
+  const bool is_text = !steps_[index].text.empty();
+  if (is_text && steps_[index].action == StepAction::kRequest)
+    return finish(index, {"(refused)", reason});
+  if (!is_text && schedule_retry(index)) return;
+  steps_[index].expected.clear();
+  finish(index, {"could not run:", reason});
+  report(
+      Property::kTimelineStepsRun, index,
+      " could not run because " + reason + (is_text ? "" : "; change at_ms, or raise within_ms"));
 }
 
-void ScriptedStepRunner::finish(ScriptedStepHost& host, uint32_t index, const std::string& result) {
-  const std::string text =
-      absl::StrCat(describe_step(scenario_.timeline[index]), result.empty() ? "" : ": ", result);
-  host.findings().record_check(Property::kTimelineStepsRun, true);
-  host.trace_step(text);
-  results_.push_back(absl::StrFormat("%6u ms  %s", (host.now_us() - start_us_) / 1000, text));
+void ScriptedStepRunner::finish(uint32_t index, const StepResult& result, std::string unmet) {
+  Step& step = steps_[index];
+  step.is_finished = true;
+  if (!meets_expectation(step, result)) unmet = step.expected;
+  std::string text = describe_step(step);
+  if (!result.brief.empty()) text += (step.text.empty() ? ": " : " => ") + result.text();
+  if (!unmet.empty() && index >= scenario_.timeline.size()) text += "; expected " + unmet;
+  host_.findings().record_check(Property::kTimelineStepsRun, true);
+  host_.trace_step(text);
+  lines_.push_back(absl::StrFormat("%6u ms  %s", (host_.now_us() - start_us_) / 1000, text));
+  if (index + 1 < steps_.size() && index + 1 != scenario_.timeline.size() &&
+      steps_[index + 1].follows_previous)
+    host_.schedule_step(index + 1, host_.now_us());
+  if (!step.has_result()) return;
+  results_[index] = result;
+  host_.findings().record_check(Property::kTimelineExpectations, true);
+  if (!unmet.empty())
+    report(Property::kTimelineExpectations, index,
+           " returned " + result.text() + "; expected " + unmet);
+}
+
+void ScriptedStepRunner::report(Property property, uint32_t index, const std::string& problem) {
+  if (index < scenario_.timeline.size())
+    host_.findings().record_violation(
+        property, absl::StrCat("/timeline/", index, ": ", describe_step(steps_[index]), problem));
 }
 
 }  // namespace vordb::sim

@@ -1,11 +1,14 @@
-// Executes a scenario's scripted steps: faults and requests at fixed times in the load phase. Each
-// step begins at its own time, whether or not earlier requests have completed.
+// Executes the scripted steps of the load phase: those of the scenario's timeline, and those that
+// the user types in a served run. A step with a time begins then, whether or not earlier ones have
+// finished. Any other step follows the previous one.
 //
 // The random clients do not use the scripted buckets, because the consistency checkers would not
 // know about the scripted writes. Only the steps' expectations check those buckets.
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -13,65 +16,92 @@
 #include <vector>
 
 #include "sim/checkers/findings.h"
+#include "sim/machine/http_clients.h"
 #include "sim/scenario/scenario.h"
+#include "sim/world/application.h"
 #include "sim/world/fault_injector.h"
 
 namespace vordb::sim {
 
-// The services that the simulation provides to scripted steps.
-class ScriptedStepHost {
+// The services that the simulation provides to scripted steps, in addition to those of FaultHost.
+class ScriptedStepHost : public FaultHost {
  public:
-  virtual ~ScriptedStepHost() = default;
   virtual const uint64_t& now_us() const = 0;
-  virtual SimNode& machine(uint32_t index) = 0;
   virtual Findings& findings() = 0;
   virtual FaultInjector& faults() = 0;
-  // Whether the machine is a member that clients may use, even if it is down at the moment.
-  virtual bool is_serving_member(uint32_t machine) const = 0;
+  virtual Application& application() = 0;
+  virtual HttpClients& http() = 0;
+  // False while the machine waits to be admitted to the cluster.
+  virtual bool is_admitted(uint32_t machine) const = 0;
+  // Why a membership change is pending, or a node is down; empty if neither is the case.
+  virtual std::string why_not_quiescent() const = 0;
   // Schedules a call to ScriptedStepRunner::run_step().
   virtual void schedule_step(uint32_t step, uint64_t time_us) = 0;
-  virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
-  virtual void crash(uint32_t machine, SimDiskImage::CrashKind kind, const char* reason) = 0;
-  // Gives a stopped machine an empty disk, and the addresses of the others as seeds.
-  virtual void replace_disk(uint32_t machine) = 0;
+  // Restarts the machines with empty disks. Returns false if no intact member would remain.
+  virtual bool replace_disks(const std::vector<uint32_t>& machines) = 0;
+  // Like change_membership(), for this machine or its site.
+  virtual bool change_member(FaultKind kind, uint32_t machine) = 0;
   virtual void trace_step(const std::string& text) = 0;
 };
 
 class ScriptedStepRunner {
  public:
-  // `scenario` must outlive the object.
-  explicit ScriptedStepRunner(const Scenario& scenario) : scenario_(scenario) {}
+  // The arguments must outlive the object.
+  ScriptedStepRunner(const Scenario& scenario, ScriptedStepHost& host);
 
-  void start(ScriptedStepHost& host);
-  void run_step(ScriptedStepHost& host, uint32_t index);
-  // The client number of a step is its index plus the number of random clients.
-  void record_response(ScriptedStepHost& host, uint32_t client, std::string_view bytes);
-  void record_crash(ScriptedStepHost& host, uint32_t machine);
+  void start();
+  // Adds a line that the user has typed. It follows the previous such line, and its failure is
+  // shown instead of ending the run.
+  void add_line(const std::string& line);
+  void run_step(uint32_t index);
+  // The client number of a native request is its index plus the number of random clients.
+  void record_response(uint32_t client, std::string_view bytes);
+  void record_crash(uint32_t machine);
   // Reports requests that have waited longer than the clients' response deadline.
-  void check_deadlines(ScriptedStepHost& host) const;
-  // Restarts the nodes that are still down at the end of the load.
-  void stop(ScriptedStepHost& host);
+  void check_deadlines() const;
+  // Abandons the remaining steps, and restarts the nodes that are still down.
+  void stop();
 
   bool blocks_restart(uint32_t machine) const { return stopped_nodes_.contains(machine); }
-  bool is_done() const { return results_.size() == scenario_.timeline.size(); }
+  bool is_done() const { return lines_.size() == steps_.size(); }
   // One line per finished step, in the order in which they finished.
-  const std::vector<std::string>& results() const { return results_; }
+  const std::vector<std::string>& lines() const { return lines_; }
+  const std::map<size_t, StepResult>& results() const { return results_; }  // by index
 
  private:
-  uint32_t node_of(const std::string& name) const;
-  void inject_fault(ScriptedStepHost& host, uint32_t index);
-  void send_request(ScriptedStepHost& host, uint32_t index);
-  void check_response(ScriptedStepHost& host, uint32_t index, const ClientReply& reply);
+  struct Step : ScriptedStep {
+    bool is_finished = false;
+    uint64_t start_us = 0;
+    // Replaces the action once the step has begun. Called periodically until the step finishes.
+    std::function<void()> poll = {};
+  };
+
+  void begin(uint32_t index);
+  void inject_fault(uint32_t index, const std::vector<uint32_t>& machines);
+  void change_processes(uint32_t index, const std::vector<uint32_t>& machines);
+  // Finishes the step once `obstacle` returns an empty string.
+  void await(uint32_t index, std::function<std::string()> obstacle);
+  std::string why_not_serving(uint32_t machine) const;
+  void send_command(uint32_t index);
+  void send_http(uint32_t index);
+  void send_request(uint32_t index);
+  void check_response(uint32_t index, const ClientReply& reply);
   // Returns false if the step's `within_ms` does not allow another attempt.
-  bool schedule_retry(ScriptedStepHost& host, uint32_t index);
-  void postpone(ScriptedStepHost& host, uint32_t index, const std::string& reason);
-  void finish(ScriptedStepHost& host, uint32_t index, const std::string& result);
+  bool schedule_retry(uint32_t index);
+  void postpone(uint32_t index, const std::string& reason);
+  // `unmet` is an expectation of the object form.
+  void finish(uint32_t index, const StepResult& result = {}, std::string unmet = "");
+  void report(Property property, uint32_t index, const std::string& problem);
 
   const Scenario& scenario_;
+  ScriptedStepHost& host_;
+  std::deque<Step> steps_;
   uint64_t start_us_ = 0;
+  bool is_stopped_ = false;
   std::set<uint32_t> stopped_nodes_;
   std::map<uint32_t, uint64_t> pending_requests_;  // step -> time at which it was sent
-  std::vector<std::string> results_;
+  std::vector<std::string> lines_;
+  std::map<size_t, StepResult> results_;
 };
 
 }  // namespace vordb::sim

@@ -1,6 +1,8 @@
 // Scripted scenarios: the examples, each kind of expectation, and the rejection of bad timelines.
 #include <doctest/doctest.h>
 
+#include <filesystem>
+
 #include "absl/strings/str_cat.h"
 #include "sim/replay/fresh_seed_test.h"
 #include "sim/scenario/scenario_file_test.h"
@@ -29,7 +31,7 @@ std::string violation_of(const Scenario& scenario, uint64_t seed) {
   const RunResult result = World(scenario, seed).run();
   if (result.findings.has_no_violations()) {
     CHECK(result.outcome == RunOutcome::kPass);
-    CHECK(result.scripted_step_results.size() == scenario.timeline.size());
+    CHECK(result.scripted_step_lines.size() == scenario.timeline.size());
     return "";
   }
   const Violation& first = result.findings.violations()[0];
@@ -46,12 +48,53 @@ std::string run_steps(const std::string& steps) {
 
 TEST_CASE("timeline: the examples pass") {
   const uint64_t first = first_fresh_seed();
-  for (const std::string name :
-       {"concurrent-add-and-remove", "w1-write-is-lost", "w2-write-survives"}) {
-    for (uint64_t seed = first; seed < first + 3; ++seed)
-      CHECK_MESSAGE(violation_of(load_scenario("examples/" + name, {}), seed) == "", name, " seed ",
-                    seed);
+  for (const auto& file :
+       std::filesystem::directory_iterator(VORDB_SOURCE_DIR "/scenarios/examples")) {
+    const Scenario scenario = load_scenario("examples/" + file.path().stem().string(), {});
+    for (uint64_t seed = first; seed < first + 3 && !scenario.timeline.empty(); ++seed)
+      CHECK_MESSAGE(violation_of(scenario, seed) == "", scenario.name, " seed ", seed);
   }
+}
+
+TEST_CASE("timeline: a step in text form meets only the right expectation") {
+  CHECK(run_steps(R"("a@n0: SET k 'x y' => OK", "b@n1: GET k => nil | 'x y'", "b: INCR k => (error) ERR",
+      "stop n1", "b: PING => (refused)", "start n1", "b: PING => PONG", "pause n2 11s",
+      "c@n2: PING => (timeout)", "http n0 GET /readyz => 200", "database 1 consistent => 201")") == "");
+  CHECK(run_steps(R"("a@n0: SET k v", "a: GET k => 'w'")") ==
+        "timeline_expectations: /timeline/1: a: GET k returned 'v'; expected 'w'");
+  CHECK(run_steps(R"("lose-disk all")").starts_with("timeline_steps_run: /timeline/0: "));
+}
+
+TEST_CASE("timeline: members join and leave, and any random fault can be injected") {
+  const auto scenario = parse_scenario(R"({"name": "x", "nodes": {"count": 3, "spare": 1}, "timeline": [
+      "a@n0: SET k v", "join n3", "wait settled", "leave n0", "wait settled", "a: PING => (refused)",
+      "inject crash_all", "wait 5s", "a@n3: GET k => 'v'"]})");
+  REQUIRE(scenario.ok());
+const RunResult result = World(*scenario, 1).run();
+CHECK(result.findings.has_no_violations());
+CHECK(result.faults.injections[size_t(FaultKind::kCrashAll)] == 1);
+}
+
+TEST_CASE("timeline: anomalies are found during a partition, and only then") {
+  const auto kinds_with = [](const std::string& fault) {
+    const std::string release =
+        R"(EVAL \"if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end\" 1 lock )";
+    const auto scenario = parse_steps(absl::StrCat(
+        R"("a@n0: SET n 0", "every 20ms x@n0: INCR n", "every 20ms y@n1: INCR n", "wait 200ms", ")",
+        fault, R"(", "wait 6s", "a: SET lock a NX", "b@n1: )", release,
+        R"(b", "b: SET lock b NX", "a: )", release,
+        R"(a", "a: MULTI", "a: SADD s 1", "a: EXEC", "b: SMEMBERS s")"));
+    REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
+    std::string kinds;
+    for (const Anomaly& anomaly : World(*scenario, 1).run().anomalies.anomalies)
+      absl::StrAppend(&kinds, anomaly.key, ": ", anomaly.kind, " (", anomaly.fault, ")\n");
+    return kinds;
+  };
+  CHECK(kinds_with("restart n2") == "");
+  const std::string kinds = kinds_with("cut n0");
+  for (const char* kind : {"n: a repeated or skipped counter value (cut n0)",
+                           "lock: two holders of a lock (cut n0)", "s: a stale read"})
+    CHECK_MESSAGE(kinds.find(kind) != std::string::npos, kinds);
 }
 
 TEST_CASE("timeline: each expectation holds for the right result only") {
@@ -126,6 +169,13 @@ TEST_CASE("timeline: an error identifies the offending step") {
       {request(0, "get", "n0", "s"), "/timeline/0/do: get does not apply"},
       {request(0, "get", "n0", "t"), "/timeline/0/bucket: "},
       {request(0, "get", "n0", "r", R"("r": 4)"), "/timeline/0/r: "},
+      {R"("cutt n0")", R"(/timeline/0 ("cutt n0"): unknown step 'cutt'; did you mean cut?)"},
+      {R"("a@n0: STE k v")", R"(/timeline/0 ("a@n0: STE k v"): unknown Redis command 'STE'; did)"},
+      {R"("a@n0: GET")", R"(/timeline/0 ("a@n0: GET"): wrong number of arguments)"},
+      {R"("a: GET k")", R"(/timeline/0 ("a: GET k"): a has no node yet)"},
+      {R"("pause n0 5")", R"(/timeline/0 ("pause n0 5"): '5' is not a duration)"},
+      {R"("cut us")", R"(/timeline/0 ("cut us"): unknown node or site 'us')"},
+      {R"("crash n0 => OK")", R"(/timeline/0 ("crash n0 => OK"): this step has no result)"},
       {request(5, "get", "n0", "r") + "," + request(4, "get", "n0", "r"), "/timeline/1/at_ms: "}};
   for (const auto& [steps, error] : cases) {
     const std::string message(parse_steps(steps).status().message());

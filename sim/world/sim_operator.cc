@@ -156,18 +156,27 @@ std::string SimOperator::describe_pending_changes() const {
 
 // ---- Starting changes
 
-bool SimOperator::begin(FaultKind kind) {
+bool SimOperator::begin(FaultKind kind, std::optional<uint32_t> target) {
   if (jobs_.size() >= kMaxJobs) return false;
   ++changes_begun_;
   for (const uint32_t machine : machines_in_service()) observe(machine);
+  // Only the oracles of the random clients rely on `min_serving`.
+  std::vector<uint32_t> candidates = kind == FaultKind::kJoin ? with_role(MachineRole::kSpare)
+                                     : target && !has_random_clients(scenario_)
+                                         ? with_role(MachineRole::kServing)
+                                         : dispensable_machines(kind == FaultKind::kReplace);
+  std::erase_if(candidates, [&](uint32_t machine) {
+    return target && (machine != *target || (kind != FaultKind::kJoin &&
+                                             in_site(machine, MachineRole::kServing).size() == 1));
+  });
   switch (kind) {
     case FaultKind::kJoin:
-      return begin_join();
+      return !candidates.empty() && begin_join(candidates);
     case FaultKind::kLeave:
-      return begin_leave();
+      return !candidates.empty() && begin_leave(candidates);
     case FaultKind::kRemove:
     case FaultKind::kReplace:
-      return begin_removal(kind);
+      return !candidates.empty() && begin_removal(kind, candidates);
     case FaultKind::kWipe:
       return begin_wipe();
     case FaultKind::kRestore:
@@ -181,7 +190,7 @@ bool SimOperator::begin(FaultKind kind) {
       return begin_clone();
     case FaultKind::kLoseSite:
     case FaultKind::kLeaveSite:
-      return begin_site_removal(kind);
+      return begin_site_removal(kind, target);
     default:
       return false;
   }
@@ -245,10 +254,8 @@ void SimOperator::wipe(const std::vector<uint32_t>& machines) {
   }
 }
 
-bool SimOperator::begin_join() {
-  const std::vector<uint32_t> spares = with_role(MachineRole::kSpare);
-  if (spares.empty()) return false;
-  const uint32_t machine = pick(FaultKind::kJoin, spares);
+bool SimOperator::begin_join(const std::vector<uint32_t>& candidates) {
+  const uint32_t machine = pick(FaultKind::kJoin, candidates);
   if (in_site(machine, MachineRole::kServing).empty()) {
     if (!in_site(machine, MachineRole::kDead).empty() ||
         !in_site(machine, MachineRole::kLeaving).empty())
@@ -275,9 +282,7 @@ bool SimOperator::begin_join() {
   return true;
 }
 
-bool SimOperator::begin_leave() {
-  const std::vector<uint32_t> candidates = dispensable_machines(false);
-  if (candidates.empty()) return false;
+bool SimOperator::begin_leave(const std::vector<uint32_t>& candidates) {
   const uint32_t machine = pick(FaultKind::kLeave, candidates);
   if (!host_.machine(machine).is_up() || !can_lose({machine})) return false;
   machines_[machine].role = MachineRole::kLeaving;
@@ -348,10 +353,8 @@ void SimOperator::check_plan() {
       plan_.replicas_moved);
 }
 
-bool SimOperator::begin_removal(FaultKind kind) {
+bool SimOperator::begin_removal(FaultKind kind, const std::vector<uint32_t>& candidates) {
   const bool replaced = kind == FaultKind::kReplace;
-  const std::vector<uint32_t> candidates = dispensable_machines(replaced);
-  if (candidates.empty()) return false;
   const uint32_t machine = pick(kind, candidates);
   if (!can_lose({machine})) return false;
   machines_[machine].role = MachineRole::kDead;
@@ -369,13 +372,14 @@ bool SimOperator::begin_removal(FaultKind kind) {
 }
 
 // A site may also be lost while it is leaving.
-bool SimOperator::begin_site_removal(FaultKind kind) {
+bool SimOperator::begin_site_removal(FaultKind kind, std::optional<uint32_t> wanted) {
   const bool is_lost = kind == FaultKind::kLoseSite;
   const uint32_t sites = scenario_.workload.sites;
   std::vector<uint32_t> victims = machines_in_service();
   std::vector<uint32_t> candidates = is_lost ? victims : with_role(MachineRole::kServing);
-  std::erase_if(candidates,
-                [&](uint32_t machine) { return is_site_required(scenario_, machine % sites); });
+  std::erase_if(candidates, [&](uint32_t machine) {
+    return is_site_required(scenario_, machine % sites) || wanted.value_or(machine) != machine;
+  });
   if (candidates.empty()) return false;
   const uint32_t target = pick(kind, candidates);
   std::erase_if(victims, [&](uint32_t machine) { return machine % sites != target % sites; });
@@ -571,8 +575,8 @@ void SimOperator::recover_excluded_machines(uint64_t quiet_us) {
     } else if (known.is_restored || host_.fault_history().has_forced_recovery ||
                host_.fault_history().has_stale_member) {
       wipe({machine});
-    } else if (const bool upgrades = scenario_.faults.every_ms[size_t(FaultKind::kUpgrade)] != 0 &&
-                                     !node.is_upgraded();
+    } else if (const bool upgrades =
+                   may_inject(scenario_, FaultKind::kUpgrade) && !node.is_upgraded();
                upgrades || node.options().seed_nodes != addresses_except(machine)) {
       host_.crash(machine, SimDiskImage::CrashKind::kKill, "restart with new seeds");
       if (upgrades) node.upgrade();

@@ -74,7 +74,8 @@ class SimOperator {
   SimOperator(const Scenario& scenario, Chooser& chooser, Findings& findings, OperatorHost& host);
 
   // Starts a change. Returns false if no machine is available for it.
-  bool begin(FaultKind kind);
+  // A join, leave or removal can be given its `target`.
+  bool begin(FaultKind kind, std::optional<uint32_t> target = std::nullopt);
   // Advances the changes in progress. Called several times per second.
   void poll();
   void on_response(uint32_t machine, const ClusterChangeReply& reply);
@@ -137,10 +138,11 @@ class SimOperator {
   };
 
   std::vector<uint32_t> pick_victims(FaultKind kind, const std::vector<uint32_t>& from);
-  bool begin_join();
-  bool begin_leave();
-  bool begin_site_removal(FaultKind kind);
-  bool begin_removal(FaultKind kind);
+  // These three choose one of `candidates`.
+  bool begin_join(const std::vector<uint32_t>& candidates);
+  bool begin_leave(const std::vector<uint32_t>& candidates);
+  bool begin_removal(FaultKind kind, const std::vector<uint32_t>& candidates);
+  bool begin_site_removal(FaultKind kind, std::optional<uint32_t> wanted);
   bool begin_wipe();
   bool begin_restore();
   bool begin_corruption();

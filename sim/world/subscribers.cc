@@ -7,6 +7,10 @@
 
 namespace vordb::sim {
 
+namespace {
+constexpr uint32_t kFirstSubscriber = 1 << 21;
+}
+
 std::vector<RedisCommand> redis_login(const SimNode& node) {
   if (node.admin_secret().empty()) return {};
   return {{"AUTH", std::string(kAdminName), node.admin_secret()}};
@@ -36,7 +40,7 @@ void Subscribers::step(FaultHost& host, Chooser& chooser, bool is_loading, Findi
 void Subscribers::subscribe(SimNode& node, const ChoiceStream& choices, Findings& findings) {
   const uint32_t machine = node.number();
   std::unique_ptr<ClientSocket> socket = node.connect(
-      first_client_ + machine, Protocol::kRedis,
+      kFirstSubscriber + machine, Protocol::kRedis,
       {[this, machine, &findings](std::string_view bytes) { on_data(machine, bytes, findings); },
        [this, &node, &findings](bool) { on_end(node, findings); }},
       /*has_lane=*/false);

@@ -21,10 +21,8 @@ std::vector<RedisCommand> redis_login(const SimNode& node);
 
 class Subscribers {
  public:
-  // The subscriber of machine m is client `first_client` + m.
   // Without `has_failures`, only its own node may disconnect a subscriber, by stopping or leaving.
-  Subscribers(uint32_t first_client, bool has_failures)
-      : first_client_(first_client), has_failures_(has_failures) {}
+  explicit Subscribers(bool has_failures) : has_failures_(has_failures) {}
 
   // If `is_loading`, subscribers may connect and stall.
   void step(FaultHost& host, Chooser& chooser, bool is_loading, Findings& findings);
@@ -51,7 +49,6 @@ class Subscribers {
   void on_data(uint32_t machine, std::string_view bytes, Findings& findings);
   void on_message(uint32_t machine, uint64_t number, Findings& findings);
 
-  const uint32_t first_client_;
   const bool has_failures_;
   std::vector<Publisher> publications_ = {{}};  // by number, from 1
   std::map<uint32_t, Subscriber> subscribers_;  // by machine

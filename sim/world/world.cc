@@ -32,7 +32,7 @@ constexpr int64_t kClockMarginMs = 5'000;
 NodeOptions options_of(const Scenario& scenario, uint32_t machine, bool buffered) {
   NodeOptions options = scenario.node;
   // If the scenario has upgrades, the spare machines start on the new version.
-  const bool has_upgrades = scenario.faults.every_ms[size_t(FaultKind::kUpgrade)] > 0;
+  const bool has_upgrades = may_inject(scenario, FaultKind::kUpgrade);
   options.features = has_upgrades && machine >= scenario.nodes.count ? SimNode::upgraded_features()
                                                                      : supported_features();
   options.durability_buffered = buffered;
@@ -73,6 +73,7 @@ ProcessOptions process_options(const Scenario& scenario) {
   if (!has_only_planned_changes(scenario)) peers.max_unconnected_queue_bytes = 32 << 10;
   if (scenario.workload.users != 0) process.admin_secret = kAdminSecret;
   process.connections = scenario.connections;
+  process.start_time_ms = scenario.start_time_ms;
   return process;
 }
 
@@ -92,7 +93,8 @@ bool has_random_knobs(const FaultPlan& plan, Chooser& chooser) {
 
 }  // namespace
 
-WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink sink, FaultHost& host)
+WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink sink,
+                       ScriptedStepHost& host)
     : scenario_(scenario),
       chooser_(std::move(chooser)),
       trace_(std::move(sink)),
@@ -109,11 +111,12 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
            std::min<uint64_t>(scenario.node.heartbeat_us(), 200'000)),
       permanent_faults_(scenario),
       open_loop_(scenario, *keyspace_),
-      redis_load_(scenario, host, chooser_, findings_),
+      redis_load_(scenario, host, chooser_, findings_, redis_calls_, now_us_),
+      application_(scenario, host, trace_, redis_calls_, now_us_, redis_load_.end_of_clients()),
       backup_drill_(scenario, host, chooser_, findings_, trace_, now_us_),
       bucket_changes_(scenario),
       site_monitor_(scenario),
-      scripted_steps_(scenario),
+      scripted_steps_(scenario, host),
       fault_points_(scenario.faults, chooser_),
       has_random_knobs_(has_random_knobs(scenario.faults, chooser_)) {}
 
@@ -142,7 +145,7 @@ World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
     links_->set_sites(uint32_t(scenario.sites.names.size()), scenario.sites.links);
   sim_operator_ = std::make_unique<SimOperator>(scenario, chooser_, findings_, *this);
   const FaultInjector::Limits limits{is_buffered_,
-                                     scenario.duration_ms,
+                                     scenario.inputs ? UINT32_MAX : scenario.duration_ms,
                                      node_count(),
                                      clock_offset_ms(scenario, node_count()),
                                      scenario.workload.sites,
@@ -157,10 +160,12 @@ World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
         is_membership_fault(FaultKind(kind)) || damages_record(FaultKind(kind)) ||
         FaultKind(kind) == FaultKind::kWrongClock || FaultKind(kind) == FaultKind::kReadError ||
         FaultKind(kind) == FaultKind::kBitRot;
-    if (takes_disks && faults_->is_enabled(FaultKind(kind))) shape.is_stable = false;
+    const bool is_possible = scenario.faults.every_ms[size_t(kind)] == 0
+                                 ? may_inject(scenario, FaultKind(kind))
+                                 : faults_->is_enabled(FaultKind(kind));
+    if (takes_disks && (is_possible || scenario.inputs)) shape.is_stable = false;
   }
-  for (const ScriptedStep& step : scenario.timeline)
-    shape.is_stable &= step.action != ScriptedStep::Action::kLoseDisk;
+  if (scenario.inputs) inputs_.assign(scenario.inputs->begin(), scenario.inputs->end());
   oracles_ = std::make_unique<OracleDispatcher>(*keyspace_, findings_, shape);
   for (uint32_t client = 0; client < scenario.workload.clients; ++client) {
     clients_.emplace_back(client, scenario_.workload, *keyspace_, workload_, chooser_, *oracles_,
@@ -196,7 +201,8 @@ void World::start() {
 
 bool World::advance() {
   if (has_ended()) return false;
-  const Event event = last_event_ = queue_.pop();
+  const bool is_input = is_input_next();
+  const Event event = last_event_ = is_input ? event_of(inputs_[0]) : queue_.pop();
   now_us_ = event.time_us;
   trace_.record_event(event, chooser_.draws());
   queue_.set_cause(trace_.event_count());
@@ -205,7 +211,7 @@ bool World::advance() {
   findings_.record_check(Property::kAssertionsHold, true);
   const ScopedThrowOnAssert thrown;
   try {
-    handle(event);
+    is_input ? handle_input() : handle(event);
     if (!is_client_event(event.kind)) track_doomed_disk(event.actor);
     if (trace_.event_count() % kHorizonEvery == 0) prune_oracle_history();
   } catch (const AssertionFailure& broken) {
@@ -235,6 +241,23 @@ std::pair<uint64_t, uint64_t> World::fingerprint() const {
   return fingerprint.digest();
 }
 
+Event World::event_of(const ExternalInput& input) const {
+  const bool is_client = input.kind < ExternalInput::Kind::kStep;
+  return {.time_us = std::max(input.time_us, now_us_),
+          .digest = digest_of(input.bytes) + 8 * input.connection + uint64_t(input.kind),
+          .actor = is_client ? application_.first_client() + input.machine : 0,
+          .kind = is_client ? EventKind::kThink : EventKind::kScriptedStep};
+}
+
+void World::handle_input() {
+  const ExternalInput input = std::move(inputs_[0]);
+  inputs_.pop_front();
+  if (phase_ != Phase::kLoad) return;
+  input.kind == ExternalInput::Kind::kStep ? scripted_steps_.add_line(input.bytes)
+                                           : application_.handle(input);
+  if (input.kind == ExternalInput::Kind::kStop) enter_phase(Phase::kSettle);
+}
+
 void World::handle(const Event& event) {
   if (event.is_segment) return tcp_.handle(event);
   switch (event.kind) {
@@ -243,7 +266,9 @@ void World::handle(const Event& event) {
     case EventKind::kDisconnect:
       return clients_[event.actor].on_disconnect();
     case EventKind::kThink:
-      return clients_[event.actor].on_wakeup();
+      if (event.actor >= application_.first_client()) return application_.on_wakeup(event.actor);
+      return has_lane(event.actor) ? clients_[event.actor].on_wakeup()
+                                   : redis_load_.on_wakeup(event.actor);
     case EventKind::kFault:
       // Ignore events that were scheduled before faults were stopped.
       if ((event.payload >> 16) != faults_->period()) return;
@@ -271,7 +296,8 @@ void World::handle(const Event& event) {
                                    machine_name(event.actor) + " exits with requests in flight");
       return crash(event.actor, SimDiskImage::CrashKind::kKill, "shutdown for a restart");
     case EventKind::kScriptedStep:
-      return scripted_steps_.run_step(*this, uint32_t(event.payload));
+      scripted_steps_.run_step(uint32_t(event.payload));
+      return track_wrong_clocks();
     case EventKind::kOperator: {
       const ClusterChangeReply reply = operator_replies_.take(event.payload);
       if (event.start_id == machines_[event.actor].node->start_id())
@@ -297,10 +323,33 @@ void World::schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, 
 
 void World::trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us) {
   trace_.note(now_us_, {EventSource::Kind::kFault, 0, to_string(kind)}, text, duration_us);
+  if (duration_us == kUntilHealedUs) return record_incident(text, duration_us);
+  if (text != kHealedNote)
+    return record_incident(absl::StrCat(to_string(kind), ": ", text),
+                           text.ends_with("ended") ? std::nullopt : std::optional(duration_us));
+  for (Incident& incident : incidents_) {
+    if (incident.end_us - incident.begin_us == kUntilHealedUs) incident.end_us = now_us_;
+  }
+}
+
+void World::record_incident(std::string text, std::optional<uint64_t> fault_duration_us) {
+  if (scenario_.timeline.empty() && !scenario_.inputs) return;
+  if (!fault_duration_us && !incidents_.empty() && incidents_.back().text == text &&
+      incidents_.back().begin_us == now_us_)
+    return;
+  incidents_.push_back({std::move(text), now_us_, now_us_ + fault_duration_us.value_or(0),
+                        fault_duration_us.has_value()});
+}
+
+bool World::replace_disks(const std::vector<uint32_t>& machines) {
+  if (!sim_operator_->can_lose(machines)) return false;
+  sim_operator_->wipe(machines);
+  return true;
 }
 
 void World::trace_operator(const std::string& text) {
   trace_.note(now_us_, {EventSource::Kind::kOperator, 0, "operator"}, text);
+  record_incident("operator: " + text);
 }
 
 void World::schedule_step(uint32_t step, uint64_t time_us) {
@@ -313,6 +362,7 @@ void World::schedule_step(uint32_t step, uint64_t time_us) {
 
 void World::trace_step(const std::string& text) {
   trace_.note(now_us_, {EventSource::Kind::kOperator, 0, "timeline"}, text);
+  record_incident(text);
 }
 
 void World::reset_connections(uint32_t machine) {
@@ -359,8 +409,8 @@ bool World::send_request(uint32_t node, const BinaryRequest& request) {
 
 void World::on_response(uint32_t client, std::string_view bytes, bool before_crash) {
   if (has_lane(client)) return clients_[client].on_response(bytes, before_crash);
-  if (scenario_.timeline.empty()) return open_loop_.record_response(client, bytes, findings_);
-  if (!before_crash) scripted_steps_.record_response(*this, client, bytes);
+  if (scenario_.open_loop.rate > 0) return open_loop_.record_response(client, bytes, findings_);
+  if (!before_crash) scripted_steps_.record_response(client, bytes);
 }
 
 void World::schedule_wakeup(uint32_t client, uint64_t delay_us) {
@@ -393,7 +443,7 @@ ClockBounds World::clock_bounds() const {
     bounds.low_ms = std::min(bounds.low_ms, time.wall_ms());
     lead_ms = std::max(lead_ms, time.highest_lead_ms());
   }
-  bounds.high_ms = uint64_t(int64_t(NodeTime::true_ms(now_us_)) + lead_ms) + 1;
+  bounds.high_ms = uint64_t(int64_t(machines_[0].node->time().true_ms()) + lead_ms) + 1;
   bounds.low_ms -= permanent_faults_.clock_tolerance_ms() + owed().max_clock_lag_ms;
   bounds.high_ms += permanent_faults_.clock_tolerance_ms() + owed().max_clock_lead_ms;
   return bounds;
@@ -509,13 +559,15 @@ void World::boot(uint32_t index) {
     return;
   // A process starts its HLC at the upper bound stored on its disk.
   record_clock_lead(int64_t(max_hlc_upper_bound_ms(node.disk())) -
-                    int64_t(NodeTime::true_ms(now_us_)));
+                    int64_t(machines_[0].node->time().true_ms()));
   machine.last_boot_us = now_us_;
   const uint32_t failed = machine.failed_boots;
   node.boot();
   if (node.is_up()) {
     machine.failed_boots = 0;
     trace_.comment(now_us_, {EventSource::Kind::kNode, index, kNodeStart}, "is up");
+
+    record_incident(machine_name(index) + " is up");
     findings_.record_check(Property::kRestarts, node.boot_count() > 1);
   } else if (machine.failed_boots == failed) {
     ++machine.failed_boots;
@@ -553,6 +605,8 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   Machine& machine = machines_[index];
   if (!machine.node->is_up()) return;
   trace_.note(now_us_, {EventSource::Kind::kNode, index, kNodeStop}, reason);
+  record_incident(absl::StrCat(machine_name(index), " is down: ", reason),
+                  recovery_time_us(scenario_));
   record_clock_lead(machine.node->time().highest_lead_ms());
   sim_operator_->on_crash(index);
   machine.node->crash(kind);
@@ -561,7 +615,7 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   machine.last_crash_us = last_unhealthy_us_ = now_us_;
   disk_oracle_.inspect(index, machine.node->disk());
   oracles_->on_crash(index, step());
-  scripted_steps_.record_crash(*this, index);
+  scripted_steps_.record_crash(index);
   for (uint32_t client = 0; client < clients_.size(); ++client) {
     clients_[client].on_node_crash(index);
     if (is_single_node()) clients_[client].on_settled();
@@ -602,7 +656,7 @@ void World::change_disk(uint32_t machine, const SimRecordStore* backup) {
     node.disk().wipe();
   }
   // The cluster may come to require the new version while the machine is not a member.
-  if (!backup && scenario_.faults.every_ms[size_t(FaultKind::kUpgrade)] > 0) node.upgrade();
+  if (!backup && may_inject(scenario_, FaultKind::kUpgrade)) node.upgrade();
   machines_[machine].old_records.reset();
   disk_oracle_.reset_node(machine);
   faults_->set_disk_corrupt(machine, false, now_us_);
@@ -635,7 +689,7 @@ const char* name_of(int phase) {
 
 bool World::are_clients_done() const {
   return open_loop_.is_idle() && redis_load_.is_idle() && hostile_clients_.is_idle() &&
-         backup_drill_.is_idle() &&
+         backup_drill_.is_idle() && application_.is_idle() &&
          std::all_of(clients_.begin(), clients_.end(),
                      [](const SimClient& client) { return client.is_done(); });
 }
@@ -702,9 +756,10 @@ std::string World::status_text() const {
 }
 
 void World::start_load() {
+  load_start_us_ = now_us_;
   faults_->start(now_us_);
   links_->throttle_first_site(scenario_.sites.throttled_kbit_per_s);
-  scripted_steps_.start(*this);
+  scripted_steps_.start();
   backup_drill_.start();
   if (scenario_.redis.clients > 0) schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
   if (bucket_changes_.is_enabled())
@@ -751,7 +806,7 @@ void World::enter_phase(Phase phase) {
       if (!machines_[machine].node->is_up()) schedule_boot(machine, 0);
     }
     permanent_faults_.stop(*this);
-    scripted_steps_.stop(*this);
+    scripted_steps_.stop();
     backup_drill_.wind_down();
     if (scenario_.enable_canary) check_canary();
     fault_delays_end_us_ = std::max({links_->last_arrival_us(), faults_->stalled_until_us(),
@@ -885,7 +940,8 @@ void World::advance_phase() {
       if (reason.empty()) return enter_phase(Phase::kLoad);
       break;
     case Phase::kLoad:
-      if (!is_load_complete(scenario_, client_stats_, elapsed_us) || !scripted_steps_.is_done())
+      if (scenario_.inputs || !is_load_complete(scenario_, client_stats_, elapsed_us) ||
+          !scripted_steps_.is_done())
         return;
       return enter_phase(scenario_.permanent_faults_ms > 0 ? Phase::kRecover : Phase::kSettle);
     case Phase::kRecover:
@@ -998,7 +1054,9 @@ void World::run_periodic_checks() {
   for (uint32_t index = 0; index < machines_.size(); ++index) {
     Machine& machine = machines_[index];
     const SimDiskImage& disk = machine.node->disk();
-    if (std::exchange(machine.inspected_digest, disk.records().digest()) != disk.records().digest())
+    // An application may store far more data than the random clients do.
+    if (!(scenario_.inputs && phase_ == Phase::kLoad) &&
+        std::exchange(machine.inspected_digest, disk.records().digest()) != disk.records().digest())
       disk_oracle_.inspect(index, disk);
     if (machine.node->is_up())
       disk_oracle_.on_configuration(index, *machine.node->shards()[0].configuration());
@@ -1013,8 +1071,9 @@ void World::run_periodic_checks() {
                         phase_ == Phase::kLoad);
   check_single_cluster();
   check_scrubs();
-  check_expired_values();
-  scripted_steps_.check_deadlines(*this);
+  if (!scenario_.inputs) check_expired_values();
+  application_.poll();
+  scripted_steps_.check_deadlines();
   const uint64_t timeout_us = scenario_.workload.response_deadline_ms * 1000;
   for (uint32_t client = 0; client < clients_.size(); ++client) {
     clients_[client].on_tick();
@@ -1083,7 +1142,11 @@ RunResult World::result() {
   }
   result.marks = marks_;
   result.findings = findings_;
+  result.scripted_step_lines = scripted_steps_.lines();
   result.scripted_step_results = scripted_steps_.results();
+  result.load_start_us = load_start_us_;
+  result.redis_calls = redis_calls_;
+  result.anomalies = application_.find_anomalies(incidents_);
   evaluate_outcome(scenario_, result);
   return result;
 }

@@ -35,7 +35,6 @@ namespace vordb::sim {
 
 class World : public ClientHost,
               public NodeHost,
-              public FaultHost,
               public OperatorHost,
               public ScriptedStepHost,
               private WorldState {
@@ -68,6 +67,21 @@ class World : public ClientHost,
   void reseed(uint64_t seed, std::shared_ptr<const Script> prefix = nullptr) {
     chooser_.reseed(seed, std::move(prefix));
   }
+
+  // ---- A served run (Scenario::inputs)
+  // The time of `input` must not precede now_us() or that of the previous input.
+  void add_input(ExternalInput input) { inputs_.push_back(std::move(input)); }
+  Application& application() override { return application_; }
+  bool is_listening(uint32_t machine, Protocol protocol) const override {
+    return node(machine).is_listening(protocol) && is_admitted(machine);
+  }
+  bool is_loading() const { return phase_ == Phase::kLoad; }
+  uint64_t load_start_us() const { return load_start_us_; }
+  // The time of the next event or input.
+  uint64_t next_time_us() const {
+    return is_input_next() ? inputs_[0].time_us : queue_.next_time_us();
+  }
+  const std::vector<Incident>& incidents() const { return incidents_; }
 
   // Serializes and deserializes every shard, to test that doing so does not affect the run.
   void reload_shards() {
@@ -193,15 +207,29 @@ class World : public ClientHost,
 
   // ---- ScriptedStepHost
   FaultInjector& faults() override { return *faults_; }
-  bool is_serving_member(uint32_t machine) const override {
+  HttpClients& http() override { return http_; }
+  bool is_admitted(uint32_t machine) const override {
+    return sim_operator_->accepts_clients(machine);
+  }
+  bool is_serving_member(uint32_t machine) const {
     return sim_operator_->role(machine) == MachineRole::kServing &&
            sim_operator_->accepts_clients(machine);
   }
   void schedule_step(uint32_t step, uint64_t time_us) override;
-  void replace_disk(uint32_t machine) override { sim_operator_->wipe({machine}); }
+  bool replace_disks(const std::vector<uint32_t>& machines) override;
+  bool change_member(FaultKind kind, uint32_t machine) override {
+    return begin_change(kind, machine);
+  }
   void trace_step(const std::string& text) override;
 
+  bool is_input_next() const {
+    return phase_ >= Phase::kLoad && !inputs_.empty() && inputs_[0].time_us < queue_.next_time_us();
+  }
+  Event event_of(const ExternalInput& input) const;
+  void handle_input();
   void handle(const Event& event);
+  void record_incident(std::string text, std::optional<uint64_t> fault_duration_us = std::nullopt);
+  bool begin_change(FaultKind kind, std::optional<uint32_t> target);
   void boot(uint32_t index);
   void record_clock_lead(int64_t lead_ms);
   void run_periodic_checks();
@@ -222,8 +250,8 @@ class World : public ClientHost,
   void assign_scripts(std::vector<Call> calls);
   // Each why_*() method returns the unmet condition, or an empty string if there is none.
   std::string why_membership_unsettled() const;
-  std::string why_not_quiescent() const;  // no membership change may be pending
-  std::string why_not_done() const;       // additionally, clients and nodes must be idle
+  std::string why_not_quiescent() const override;  // no membership change may be pending
+  std::string why_not_done() const;                // additionally, clients and nodes must be idle
   std::string why_not_converged_now();
   /// Returns the first property that a quiescent cluster does not satisfy yet, and the reason. The
   /// reason is empty if it satisfies all of them.

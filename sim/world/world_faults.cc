@@ -69,7 +69,11 @@ bool detects_damage(const Bucket* bucket) {
 bool World::change_membership(FaultKind kind) {
   if (phase_ == Phase::kBootstrap) return false;
   if (damages_record(kind)) return damage_record(kind);
-  if (!sim_operator_->begin(kind)) return false;
+  return begin_change(kind, std::nullopt);
+}
+
+bool World::begin_change(FaultKind kind, std::optional<uint32_t> target) {
+  if (!sim_operator_->begin(kind, target)) return false;
   if (is_address_fault(kind)) return true;
   last_unsettled_us_ = now_us_;
   excuse_damaged_keys();

@@ -20,6 +20,7 @@ constexpr char kHealthPath[] = "/admin/health";
 constexpr char kMembersPath[] = "/admin/members";
 constexpr char kScrubPath[] = "/admin/scrub";
 constexpr uint32_t kPollPerMillion = 250'000;
+constexpr size_t kMaxProgressSamples = 120;
 constexpr uint64_t kProgressEveryUs = 1'000'000;
 // A node reports a shorter lag as 0, both for the queue of a link and for its own replicas.
 constexpr uint64_t kUnreportedLagUs = 2'000'000;
@@ -50,8 +51,11 @@ void World::poll_reports() {
   const bool is_final = phase_ == Phase::kProbe;
   if (!is_final && !is_single_node() && now_us_ >= next_progress_us_) {
     next_progress_us_ = now_us_ + kProgressEveryUs;
-    for (const uint32_t index : machines)
-      machines_[index].progress[now_us_] = stored_clocks(node(index).disk());
+    for (const uint32_t index : machines) {
+      auto& progress = machines_[index].progress;
+      progress[now_us_] = stored_clocks(node(index).disk());
+      if (progress.size() > kMaxProgressSamples) progress.erase(progress.begin());
+    }
   }
   for (const uint32_t index : machines) {
     const auto track = [this](bool holds, uint64_t& since_us) {
@@ -96,6 +100,10 @@ void World::probe_readiness(uint32_t index, bool limits_lag) {
              sent_us = now_us_](const HttpResult& result) {
               const bool is_lagging = result.body.find(R"("lagging")") != std::string::npos;
               if (is_lagging) return check_lagging_node(index, sent_us);
+              if ((machines_[index].ready_us != 0) != (result.status == 200) &&
+                  sent_us > load_start_us_ + 250'000)
+                record_incident(machine_name(index) +
+                                (result.status == 200 ? " is ready" : " is not ready"));
               machines_[index].ready_us = result.status == 200 ? sent_us : 0;
               findings_.record_check(Property::kReadyServes, was_stopping);
               if (result.status != 200 || (!was_stopping && (was_serving || is_serving()))) return;
@@ -296,7 +304,11 @@ void World::check_site_lag(uint32_t asked, const std::string& site, uint64_t sen
 
 // Whether the recovered cluster has a lasting problem, so that no restart is safe.
 bool World::has_lasting_problem() const {
-  if (!owed().has_unique_members || !unresolved_keys_.empty()) return true;
+  // The user may have drained a node.
+  if (!owed().has_unique_members || !unresolved_keys_.empty() || scenario_.inputs ||
+      std::ranges::count(scenario_.timeline, ScriptedStep::Action::kHttp, &ScriptedStep::action) !=
+          0)
+    return true;
   const Configuration& configuration = *serving_nodes()[0]->shards()[0].configuration();
   return std::ranges::any_of(configuration.buckets, [&](const auto& row) {
     const BucketConfig& bucket = row.second.config;

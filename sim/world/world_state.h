@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -29,6 +30,7 @@
 #include "sim/workload/client.h"
 #include "sim/workload/user_workload.h"
 #include "sim/workload/workload.h"
+#include "sim/world/application.h"
 #include "sim/world/availability_probe.h"
 #include "sim/world/backup_drill.h"
 #include "sim/world/bucket_change_load.h"
@@ -63,6 +65,7 @@ struct WorldState {
     uint64_t last_crash_us = 0;
     uint32_t failed_boots = 0;                             // consecutive failures to start
     std::pair<uint64_t, uint64_t> inspected_digest{0, 0};  // the disk digest at the last inspection
+
     uint64_t stopping_since_us = 0;
     uint64_t full_since_us = UINT64_MAX;  // since when each check has found its disk full
     uint64_t corrupt_since_us = UINT64_MAX;
@@ -90,7 +93,7 @@ struct WorldState {
   };
 
   // `scenario` must outlive the state.
-  WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink sink, FaultHost& host);
+  WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink sink, ScriptedStepHost& host);
 
   const Scenario& scenario_;
   Chooser chooser_;
@@ -134,7 +137,12 @@ struct WorldState {
   AvailabilityProbe probe_;
   PermanentFaultInjector permanent_faults_;
   OpenLoopLoad open_loop_;
+  RedisCallStats redis_calls_;
   RedisLoad redis_load_;
+  Application application_;
+  std::deque<ExternalInput> inputs_;
+  std::vector<Incident> incidents_;
+  uint64_t load_start_us_ = 0;
   BackupDrill backup_drill_;
   BucketChangeLoad bucket_changes_;
   SiteMonitor site_monitor_;

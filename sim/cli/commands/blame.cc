@@ -126,7 +126,7 @@ int write_page(const BlameJob& job, const BlameResult& blame) {
   const Timeline timeline = build_timeline(job.file.recording, job.file.scenario, page_bounds({}));
   const auto data = page_data({{timeline, job.arguments.recording, &blame}});
   if (!data.ok()) return usage_error(std::string(data.status().message()));
-  const std::string error = write_file_atomically(out, render_page(*data));
+  const std::string error = write_file_atomically(out, render_page(*data), kPrivateFileMode);
   return error.empty() ? kExitPass : not_run_error(error);
 }
 

@@ -6,6 +6,7 @@
 namespace vordb::sim::cli {
 
 void add_run(CommandLine& line);
+void add_serve(CommandLine& line);
 void add_swarm(CommandLine& line);
 void add_replay(CommandLine& line);
 void add_shrink(CommandLine& line);

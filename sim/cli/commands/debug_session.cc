@@ -92,7 +92,7 @@ const DebugSession::Command DebugSession::kCommands[] = {
     {"show", "s", "", "Show the details of the last event", 0, &DebugSession::show_event},
     {"diff", "d", "", "Show the fields that the last event changed (before -> after)", 0,
      &DebugSession::show_changes},
-    {"why", "w", "", "Show the chain of events that caused the last event", 0,
+    {"why", "w", "", "Show the request and the other events that led to the last event", 0,
      &DebugSession::show_causes},
     {"state", "st", "NODE [ACTOR]",
      "Show the state of a node's actors, for example: state 1 vnode 3/5", 1,
@@ -290,6 +290,12 @@ void DebugSession::show_causes(Arguments) {
       list.push_back(event_json(details));
     } else {
       out_ << format_event_line(details) << "\n";
+      for (const TimelineMessage& message : details.lost_messages)
+        out_ << "  " << message.name << " to n" << message.to << ": " << to_string(message.result)
+             << "\n";
+      for (const TimelineNote& note : details.notes) {
+        if (note.source.kind == EventSource::Kind::kClient) out_ << "  " << note.text << "\n";
+      }
     }
   }
   if (json_) out_ << dump({{"ok", true}, {"events", list}});
@@ -359,7 +365,8 @@ void DebugSession::save(Arguments words) {
   if (const std::string error = check_output_paths({file_}, {words[0]}); !error.empty())
     return print_error(error);
   const Debugger::Branch branch = debugger_.run_branch();
-  if (const std::string error = write_file_atomically(words[0], branch.recording); !error.empty())
+  if (const std::string error = write_file_atomically(words[0], branch.recording, kPrivateFileMode);
+      !error.empty())
     return print_error(error);
   if (json_) {
     out_ << dump({{"ok", true}, {"recording", words[0]}, {"hash", branch.result.hash.hex()}});

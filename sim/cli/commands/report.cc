@@ -2,6 +2,7 @@
 // the run diverges from the recording, the report shows the run as this build executes it, with a
 // warning on standard error and in the HTML page.
 
+#include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -19,6 +20,7 @@
 #include "sim/cli/common/recording_file.h"
 #include "sim/cli/common/write_file.h"
 #include "sim/cli/runs/run_report.h"
+#include "sim/replay/replay.h"
 #include "sim/report/page.h"
 #include "sim/report/page_data.h"
 #include "sim/report/text_grid.h"
@@ -86,13 +88,44 @@ int write_page(const ReportArguments& arguments, const std::vector<PageRun>& run
   return print(text + "\n", kExitPass);
 }
 
+// Returns the whole run if it fits on a page, and otherwise the events that lead to its violation,
+// to its first anomaly, or to its load.
+Timeline load_focused_timeline(const std::string& name, const RecordingFile& file) {
+  Replay replay(file.recording, file.scenario);
+  uint64_t load_event = 0;
+  while (replay.advance()) {
+    if (load_event == 0 && replay.world().is_loading()) load_event = replay.world().event_count();
+  }
+  const RunResult result = replay.result();
+  const std::vector<Anomaly>& anomalies = result.anomalies.anomalies;
+  const uint64_t until = !result.findings.has_no_violations() ? result.events
+                         : !anomalies.empty() ? anomalies[0].event + kMaxPageEvents / 10
+                                              : load_event + kMaxPageEvents;
+  const uint64_t from =
+      std::max<uint64_t>(std::min(until, result.events), kMaxPageEvents) - kMaxPageEvents + 1;
+  Timeline timeline = load_timeline(name, file, {from, from + kMaxPageEvents - 1, true});
+  for (const Anomaly& anomaly : anomalies) {
+    if (!timeline.find(anomaly.event)) continue;
+    timeline.events[anomaly.event - from].notes.push_back(
+        {{EventSource::Kind::kProperty, 0, "anomaly"}, anomaly.kind + ": " + anomaly.text});
+    if (timeline.focus == 0) timeline.focus = anomaly.event;
+  }
+  if (result.events > kMaxPageEvents)
+    std::cerr << "vordb-sim: showing events " << from << " to " << from + kMaxPageEvents - 1
+              << " of " << result.events << "; select others with --from-event and --until\n";
+  return timeline;
+}
+
 int run_job(const ReportJob& job) {
   const ReportArguments& arguments = job.arguments;
   if (arguments.text)
     return print(render_text_grid(load_timeline(arguments.recordings[0], job.files[0], job.bounds)),
                  kExitPass);
   const TimelineBounds bounds = page_bounds(job.bounds);
-  const Timeline timeline = load_timeline(arguments.recordings[0], job.files[0], bounds);
+  const Timeline timeline =
+      arguments.events.empty() && arguments.with.empty() && !job.files[0].exploration
+          ? load_focused_timeline(arguments.recordings[0], job.files[0])
+          : load_timeline(arguments.recordings[0], job.files[0], bounds);
   if (arguments.with.empty()) return write_page(arguments, {{timeline, arguments.recordings[0]}});
   const Timeline other = load_timeline(arguments.with, job.files[1], bounds);
   return write_page(arguments, {{timeline, arguments.recordings[0]}, {other, arguments.with}});

@@ -4,6 +4,7 @@
 #include <fstream>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <sstream>
 #include <string>
 #include <string_view>
 
@@ -15,9 +16,11 @@
 #include "sim/cli/common/output_files.h"
 #include "sim/cli/common/process.h"
 #include "sim/cli/common/stopwatch.h"
+#include "sim/cli/common/write_file.h"
 #include "sim/cli/runs/failures.h"
 #include "sim/cli/runs/run_report.h"
 #include "sim/replay/replay.h"
+#include "sim/scenario/step_text.h"
 #include "sim/world/world.h"
 
 namespace vordb::sim::cli {
@@ -31,6 +34,7 @@ struct RunArguments {
   std::string recording;
   bool json = false;
   bool print_scenario = false;
+  bool rewrites = false;
   bool in_process = false;
 };
 
@@ -104,6 +108,45 @@ int run_job(const RunJob& job) {
   return print(text, code);
 }
 
+// Replaces the expectations that the run does not meet, and adds the missing ones. Edits the text
+// of the file, to keep its layout.
+int rewrite(const std::string& path, const Scenario& scenario, uint64_t seed) {
+  Scenario unchecked = scenario;
+  for (ScriptedStep& step : unchecked.timeline) step.expected.clear();
+  const RunResult result = std::make_unique<World>(unchecked, seed)->run();
+  if (!result.findings.has_no_violations())
+    return print(format_report(unchecked, result, 0) + path + " was not changed\n", kExitViolation);
+  std::ostringstream file;
+  file << std::ifstream(path, std::ios::binary).rdbuf();
+  std::string text = file.str(), changes;
+  size_t position = text.find("\"timeline\"");
+  const nlohmann::json lines =
+      nlohmann::json::parse(scenario.text).value("timeline", nlohmann::json());
+  for (size_t index = 0; index < lines.size(); ++index) {
+    if (!lines[index].is_string()) continue;
+    const std::string old = lines[index].dump();
+    position = text.find(old, position);
+    if (position == std::string::npos)
+      return usage_error(absl::StrCat(path, ": cannot find the step ", old,
+                                      "; write it without optional escapes, and not with --set"));
+    const ScriptedStep& step = scenario.timeline[index];
+    const auto actual = result.scripted_step_results.find(index);
+    std::string line = old;
+    if (actual != result.scripted_step_results.end() &&
+        (step.expected.empty() || !meets_expectation(step, actual->second))) {
+      line =
+          nlohmann::json(with_expectation(lines[index].get<std::string>(), actual->second)).dump();
+      changes += line + "\n";
+    }
+    text.replace(position, old.size(), line);
+    position += line.size();
+  }
+  if (changes.empty()) return print(path + " is up to date\n", kExitPass);
+  if (const std::string error = write_file_atomically(path, text); !error.empty())
+    return not_run_error(error);
+  return print(absl::StrCat(changes, "rewrote ", path, " with seed ", seed, "\n"), kExitPass);
+}
+
 int run(const RunArguments& arguments) {
   const std::string path_error =
       check_output_paths({arguments.scenario.file}, {arguments.trace, arguments.recording});
@@ -117,6 +160,10 @@ int run(const RunArguments& arguments) {
   if (!scenario.ok()) return usage_error(std::string(scenario.status().message()));
   if (arguments.print_scenario) return print(format_scenario(*scenario), kExitPass);
   if (arguments.seed.empty()) seed = scenario->seed;
+  if (arguments.rewrites && (arguments.scenario.is_random || arguments.json ||
+                             !arguments.trace.empty() || !arguments.recording.empty()))
+    return usage_error("--rewrite cannot be combined with --random, --json, --trace or --record");
+  if (arguments.rewrites) return rewrite(arguments.scenario.file, *scenario, seed);
   RunJob job{*scenario, arguments, seed};
   const InterruptGuard passes_signals_to_subprocess;
   return arguments.in_process
@@ -140,6 +187,8 @@ void add_run(CommandLine& line) {
   command.option("--trace", arguments->trace, "Write the trace of each event to this file");
   command.option("--record", arguments->recording,
                  "Record all random decisions in this file, for `replay` and other commands");
+  command.flag("--rewrite", arguments->rewrites,
+               "Write the actual results of the timeline's steps into the file");
   command.flag("--json", arguments->json, "Print the result as JSON");
   command.flag("--in-process", arguments->in_process,
                "Run without a subprocess, for use with a debugger such as gdb");

@@ -46,10 +46,12 @@ struct SizeRow {
 };
 
 std::vector<SizeRow> size_rows(const ShrinkSize& before, const ShrinkSize& after) {
-  return {
-      {"events", before.events, after.events},    {"decisions", before.decisions, after.decisions},
-      {"faults", before.faults, after.faults},    {"calls", before.operations, after.operations},
-      {"nodes", before.machines, after.machines}, {"clients", before.clients, after.clients}};
+  return {{"events", before.events, after.events},
+          {"decisions", before.decisions, after.decisions},
+          {"faults", before.faults, after.faults},
+          {"calls", before.operations + before.redis_calls, after.operations + after.redis_calls},
+          {"nodes", before.machines, after.machines},
+          {"clients", before.clients, after.clients}};
 }
 
 std::string report_of(const ShrinkJob& job, const ShrinkSize& before, const ShrinkResult& shrunk,

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "core/base/assert.h"
 #include "server/common/read_bytes.h"
 #include "sim/cli/common/flight_files.h"
 #include "sim/cli/common/output.h"
@@ -14,6 +15,12 @@ namespace vordb::sim::cli {
 
 namespace {
 constexpr size_t kMaxRecordingBytes = size_t{1} << 30;
+}
+
+void make_served(Scenario& scenario, std::vector<ExternalInput> inputs) {
+  scenario.inputs = std::move(inputs);
+  // Their cost grows with the application's data.
+  slow_assertions_enabled = false;
 }
 
 absl::StatusOr<RecordingFile> load_recording(const std::string& file) {
@@ -36,6 +43,7 @@ absl::StatusOr<RecordingFile> load_recording(const std::string& file) {
   absl::StatusOr<Scenario> scenario = sim::parse_scenario(recording->run.scenario);
   if (!scenario.ok())
     return invalid("the recorded scenario is no longer valid: ", scenario.status().message());
+  if (recording->run.inputs) make_served(*scenario, *recording->run.inputs);
   return RecordingFile{*std::move(recording), *std::move(scenario), std::nullopt};
 }
 
@@ -47,6 +55,12 @@ absl::StatusOr<RecordingFile> load_simulation_recording(const std::string& file,
         " needs a simulation recording file"));
   }
   absl::StatusOr<RecordingFile> loaded = load_recording(file);
+  if (loaded.ok() && loaded->scenario.inputs && command != "debug") {
+    return absl::InvalidArgumentError(
+        absl::StrCat(file, " is from `vordb-sim serve`; ", command,
+                     " would change the replies that the application has reacted to; use replay, "
+                     "debug, report or export"));
+  }
   if (!loaded.ok() || !loaded->exploration) return loaded;
   return absl::InvalidArgumentError(absl::StrCat(
       file, " is a counterexample from `vordb-sim explore ", std::string(loaded->exploration->name),

@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "sim/explore/explorations.h"
@@ -27,5 +28,8 @@ absl::StatusOr<RecordingFile> load_recording(const std::string& file);
 // of the subcommand, for the error message.
 absl::StatusOr<RecordingFile> load_simulation_recording(const std::string& file,
                                                         const std::string& command);
+
+// Turns `scenario` into that of a served run with these inputs.
+void make_served(Scenario& scenario, std::vector<ExternalInput> inputs);
 
 }  // namespace vordb::sim::cli

@@ -7,7 +7,7 @@
 
 namespace vordb::sim::cli {
 
-// The mode of files that can contain the keys and values of a flight recording.
+// The mode of files that can contain the keys and values of real users.
 inline constexpr mode_t kPrivateFileMode = 0600;
 
 // Replaces a regular file atomically by renaming a temporary file, because a viewer may have it

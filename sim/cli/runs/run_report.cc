@@ -1,10 +1,14 @@
 #include "sim/cli/runs/run_report.h"
 
+#include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
+#include <span>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
 #include "server/common/printable.h"
 #include "sim/checkers/property_description.h"
 #include "sim/cli/runs/message_coverage_report.h"
@@ -72,12 +76,102 @@ Json sites_to_json(const Scenario& scenario, const SiteStats& stats) {
   return json;
 }
 
+void append_call_table(std::string& out, const char* title,
+                       const std::map<std::string, CallStats>& rows) {
+  static constexpr char kRow[] = "%-20s %8s %8s %8s %8s %12s  %s\n";
+  out += "\n";
+  absl::StrAppendFormat(&out, kRow, title, "calls", "p50 ms", "p99 ms", "max ms", "outage ms",
+                        "errors");
+  for (const auto& [name, stats] : rows) {
+    absl::StrAppendFormat(
+        &out, kRow, name, absl::StrCat(stats.calls), milliseconds_text(stats.latency, 50),
+        milliseconds_text(stats.latency, 99), milliseconds_text(stats.latency, 100),
+        absl::StrCat(stats.longest_outage_us / 1000),
+        stats.errors.empty()
+            ? "-"
+            : absl::StrJoin(stats.errors, ", ", [](std::string* text, const auto& error) {
+                absl::StrAppend(text, error.second, " ", error.first);
+              }));
+  }
+}
+
+std::string describe_cause(const Anomaly& anomaly, uint64_t load_start_us) {
+  if (!anomaly.fault.empty())
+    return absl::StrCat(anomaly.fault, ", at ",
+                        (anomaly.fault_us - std::min(anomaly.fault_us, load_start_us)) / 1000,
+                        " ms",
+                        anomaly.spans_sites ? "; each site also orders only its own commands" : "");
+  return anomaly.spans_sites ? "no fault; each site orders only its own commands"
+                             : "no fault; see the guarantees in docs/guide/redis.md";
+}
+
+void append_redis_tables(std::string& out, const Scenario& scenario, const RunResult& result) {
+  constexpr size_t kMaxListedAnomalies = 10;
+  if (result.redis_calls.clients.empty()) return;
+  append_call_table(out, "Redis client", result.redis_calls.clients);
+  if (scenario.workload.sites > 1) append_call_table(out, "site", result.redis_calls.sites);
+  const AnomalyReport& report = result.anomalies;
+  if (report.checked_calls + report.unchecked_calls == 0) return;
+  uint64_t total = 0;
+  for (const Anomaly& anomaly : report.anomalies) total += anomaly.count;
+  absl::StrAppend(&out, "\n", pluralize(total, "result"),
+                  " that a single Redis could not have given, among ", report.checked_calls,
+                  " checked",
+                  report.unchecked_calls == 0
+                      ? ""
+                      : absl::StrCat(" (", report.unchecked_calls, " could not be checked)"),
+                  "\n");
+  for (const Anomaly& anomaly :
+       std::span(report.anomalies).first(std::min(report.anomalies.size(), kMaxListedAnomalies))) {
+    absl::StrAppendFormat(
+        &out, "%6u ms  %s: %s%s (event %u)\n           %s\n           cause: %s\n",
+        (anomaly.time_us - result.load_start_us) / 1000, anomaly.key, anomaly.kind,
+        anomaly.count == 1 ? "" : absl::StrCat(", ", anomaly.count, " times"), anomaly.event,
+        anomaly.text, describe_cause(anomaly, result.load_start_us));
+  }
+  if (report.anomalies.size() > kMaxListedAnomalies)
+    absl::StrAppend(&out, "... and ", report.anomalies.size() - kMaxListedAnomalies,
+                    " more; --json lists all\n");
+}
+
+Json redis_to_json(const RunResult& result) {
+  const auto rows_to_json = [](const std::map<std::string, CallStats>& rows) {
+    Json json = Json::object();
+    for (const auto& [name, stats] : rows) {
+      json[name] = {{"calls", stats.calls},
+                    {"errors", stats.errors},
+                    {"p50_us", stats.latency.percentile_us(50)},
+                    {"p99_us", stats.latency.percentile_us(99)},
+                    {"max_us", stats.latency.percentile_us(100)},
+                    {"longest_outage_us", stats.longest_outage_us}};
+    }
+    return json;
+  };
+  Json anomalies = Json::array();
+  for (const Anomaly& anomaly : result.anomalies.anomalies) {
+    anomalies.push_back({{"kind", anomaly.kind},
+                         {"key", anomaly.key},
+                         {"count", anomaly.count},
+                         {"event", anomaly.event},
+                         {"at_ms", (anomaly.time_us - result.load_start_us) / 1000},
+                         {"text", anomaly.text},
+                         {"cause", describe_cause(anomaly, result.load_start_us)}});
+  }
+  return {{"clients", rows_to_json(result.redis_calls.clients)},
+          {"sites", rows_to_json(result.redis_calls.sites)},
+          {"anomalies", anomalies},
+          {"checked", result.anomalies.checked_calls},
+          {"unchecked", result.anomalies.unchecked_calls}};
+}
+
 }  // namespace
 
 std::string format_report(const Scenario& scenario, const RunResult& result, uint64_t real_ms) {
   std::string out = absl::StrCat(scenario.name, " seed ", result.seed, ": ", verdict_of(result),
                                  "\nhash ", result.hash.hex(), "\n");
-  for (const std::string& step : result.scripted_step_results)
+  // A served run has shown its steps already.
+  for (const std::string& step :
+       scenario.inputs ? std::vector<std::string>() : result.scripted_step_lines)
     absl::StrAppend(&out, server::printable(step), "\n");
   for (const Violation& violation : result.findings.violations())
     absl::StrAppend(&out, "violated ", to_string(violation.property), " at event ", violation.step,
@@ -92,6 +186,8 @@ std::string format_report(const Scenario& scenario, const RunResult& result, uin
       pluralize(result.nodes, "node"), result.events, format_rate(result.events, real_ms),
       result.random_draws, result.simulated_us / 1000, real_ms,
       pluralize(result.boots, "node start"), result.is_buffered ? "buffered" : "fsync");
+  append_redis_tables(out, scenario, result);
+  if (scenario.inputs || (!scenario.timeline.empty() && !has_random_clients(scenario))) return out;
   const ClientStats& clients = result.clients;
   absl::StrAppendFormat(
       &out, "calls %u: %u writes acknowledged, %u reads completed, %u rejected, %u unknown, ",
@@ -154,10 +250,11 @@ std::string to_json(const Scenario& scenario, const RunResult& result, uint64_t 
                {"network", to_json(result.network)},
                {"operators", to_json(result.operators)},
                {"messages", to_json(result.messages)},
-               {"timeline", result.scripted_step_results},
+               {"timeline", result.scripted_step_lines},
                {"low_activity", result.is_low_activity},
                {"untested", result.coverage_gaps}};
   if (!scenario.sites.names.empty()) json["sites"] = sites_to_json(scenario, result.sites);
+  if (!result.redis_calls.clients.empty()) json["redis"] = redis_to_json(result);
   json["marks"] = marks_to_json(result.marks);
   json["violations"] = Json::array();
   for (const Violation& violation : result.findings.violations())

@@ -1,0 +1,55 @@
+// The latency, errors and outages that Redis clients have observed, by client and by site.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "sim/world/site_monitor.h"
+
+namespace vordb::sim {
+
+struct CallStats {
+  uint64_t calls = 0;
+  std::map<std::string, uint64_t> errors;  // by code
+  DurationSamples latency;                 // of the calls that were served
+  // An outage lasts from a lost connection, or from the start of a call that fails or waits, until
+  // a call is served.
+  uint64_t longest_outage_us = 0;
+
+  void record_served(uint64_t sent_us, uint64_t now_us) {
+    latency.add(now_us - sent_us);
+    record_outage(sent_us, now_us);
+    outage_since_us_.reset();
+    last_served_us_ = now_us;
+  }
+  void record_outage(uint64_t since_us, uint64_t now_us) {
+    outage_since_us_ =
+        std::max(last_served_us_, std::min(since_us, outage_since_us_.value_or(since_us)));
+    longest_outage_us = std::max(longest_outage_us, now_us - *outage_since_us_);
+  }
+
+ private:
+  std::optional<uint64_t> outage_since_us_;
+  uint64_t last_served_us_ = 0;
+};
+
+struct RedisCallStats {
+  std::map<std::string, CallStats> clients;
+  std::map<std::string, CallStats> sites;
+
+  // `error` is a code such as "UNCERTAIN", or empty. The call was served unless `is_unavailable`.
+  void record(const std::string& client, const std::string& site, uint64_t sent_us, uint64_t now_us,
+              const std::string& error, bool is_unavailable) {
+    for (CallStats* stats : {&clients[client], &sites[site]}) {
+      ++stats->calls;
+      if (!error.empty()) ++stats->errors[error];
+      is_unavailable ? stats->record_outage(sent_us, now_us)
+                     : stats->record_served(sent_us, now_us);
+    }
+  }
+};
+
+}  // namespace vordb::sim
