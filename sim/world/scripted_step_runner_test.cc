@@ -57,22 +57,26 @@ TEST_CASE("timeline: the examples pass") {
 }
 
 TEST_CASE("timeline: a step in text form meets only the right expectation") {
-  CHECK(run_steps(R"("a@n0: SET k 'x y' => OK", "b@n1: GET k => nil | 'x y'", "b: INCR k => (error) ERR",
+  CHECK(
+      run_steps(
+          R"steps("a@n0: SET k 'x y' => OK", "b@n1: GET k => nil | 'x y'", "b: INCR k => (error) ERR",
       "stop n1", "b: PING => (refused)", "start n1", "b: PING => PONG", "pause n2 11s",
-      "c@n2: PING => (timeout)", "http n0 GET /readyz => 200", "database 1 consistent => 201")") == "");
+      "c@n2: PING => (timeout)", "http n0 GET /readyz => 200", "database 1 consistent => 201")steps") ==
+      "");
   CHECK(run_steps(R"("a@n0: SET k v", "a: GET k => 'w'")") ==
         "timeline_expectations: /timeline/1: a: GET k returned 'v'; expected 'w'");
   CHECK(run_steps(R"("lose-disk all")").starts_with("timeline_steps_run: /timeline/0: "));
 }
 
 TEST_CASE("timeline: members join and leave, and any random fault can be injected") {
-  const auto scenario = parse_scenario(R"({"name": "x", "nodes": {"count": 3, "spare": 1}, "timeline": [
+  const auto scenario =
+      parse_scenario(R"json({"name": "x", "nodes": {"count": 3, "spare": 1}, "timeline": [
       "a@n0: SET k v", "join n3", "wait settled", "leave n0", "wait settled", "a: PING => (refused)",
-      "inject crash_all", "wait 5s", "a@n3: GET k => 'v'"]})");
+      "inject crash_all", "wait 5s", "a@n3: GET k => 'v'"]})json");
   REQUIRE(scenario.ok());
-const RunResult result = World(*scenario, 1).run();
-CHECK(result.findings.has_no_violations());
-CHECK(result.faults.injections[size_t(FaultKind::kCrashAll)] == 1);
+  const RunResult result = World(*scenario, 1).run();
+  CHECK(result.findings.has_no_violations());
+  CHECK(result.faults.injections[size_t(FaultKind::kCrashAll)] == 1);
 }
 
 TEST_CASE("timeline: anomalies are found during a partition, and only then") {
