@@ -270,9 +270,10 @@ bool BackupDrill::load(bool resumes) {
                               : "load --replace",
                    command,
                    /*may_interrupt=*/true);
-  // The requests of an earlier attempt may still be in flight.
-  if (is_first && !is_excused_ && absl::StrContains(tool_.last_outcome(), "another client"))
-    report("the only load failed with " + tool_.last_outcome());
+  // A replacement does not know which requests of earlier attempts are still in flight.
+  has_replaced_ |= arguments.replace;
+  if (!has_replaced_ && !is_excused_ && absl::StrContains(tool_.last_outcome(), "another client"))
+    report("a load without competitors failed with " + tool_.last_outcome());
   return is_loaded_;
 }
 
@@ -280,8 +281,12 @@ void BackupDrill::begin_audit(bool is_healthy) {
   site_ = host_.machines_in_service()[0] % scenario_.workload.sites;
   if (written_.empty()) return;
   if (is_excused_) return findings_.record_excuse(Property::kBackupComplete);
-  tool_.start([this, is_healthy] {
-    if (is_healthy && !((is_dumped_ || dump(false)) && (is_loaded_ || load(false))))
+  const bool has_quorum =
+      std::max(scenario_.node.default_read_quorum, scenario_.node.default_write_quorum) <=
+      std::ranges::count(host_.machines_in_service(), site_,
+                         [&](uint32_t machine) { return machine % scenario_.workload.sites; });
+  tool_.start([this, is_healthy, has_quorum] {
+    if (is_healthy && has_quorum && !((is_dumped_ || dump(false)) && (is_loaded_ || load(false))))
       return report("in a recovered cluster, a dump or load failed with " + tool_.last_outcome());
     Contents copy;
     if (!is_loaded_ || !run("reads", [&] { return !(copy = read_copy()).empty(); })) return;

@@ -65,6 +65,7 @@ class BackupDrill {
   bool has_ttl_ = false;
   bool is_dumped_ = false;
   uint32_t load_attempts_ = 0;
+  bool has_replaced_ = false;
   bool is_loaded_ = false;
   bool is_winding_down_ = false;
   uint32_t site_ = 0;  // another one in the audit, if that has been removed

@@ -117,7 +117,7 @@ void HostileClients::begin(SimNode& node, const ChoiceStream& choices) {
   if (kind == Kind::kIntrusion && secret.empty()) kind = Kind::kGarbage;
   if (kind == Kind::kEscalation && secret.empty()) kind = Kind::kStall;
   constexpr Protocol kProtocols[] = {Protocol::kRedis, Protocol::kTcp, Protocol::kHttp};
-  const size_t ports = kind == Kind::kStall || kind == Kind::kPatterns ? 1
+  const size_t ports = kind == Kind::kStall || kind >= Kind::kFarewell ? 1
                        : kind == Kind::kHoard                          ? 2
                                                                        : 3;
   const Protocol protocol = kProtocols[choices.below(Decision::kTarget, ports)];
@@ -150,11 +150,18 @@ void HostileClients::begin(SimNode& node, const ChoiceStream& choices) {
       bytes = protocol == Protocol::kRedis ? to_resp({"PUBLISH", "hostile", "x"})
                                            : read_request(protocol, "hostile", "");
       open(node, bytes, /*logs_in=*/false);
+      if (protocol != Protocol::kHttp) {
+        bytes = read_request(protocol, std::string(kHoardedBytes, 'h'), "");
+        open(node, bytes.substr(0, kHoardedBytes / 2), /*logs_in=*/false);
+      }
       return open(node,
                   login_request(protocol, "wrong") + read_request(protocol, "hostile", "wrong"),
                   /*logs_in=*/false);
     case Kind::kEscalation:
       return begin_escalation(node, choices);
+    case Kind::kFarewell:
+      for (int left = 3; left > 0; --left) begin_farewell(node, choices);
+      return;
     case Kind::kPatterns:
       for (int i = 0; i < 400; ++i) bytes += to_resp({"PSUBSCRIBE", absl::StrCat("*h?", i)});
       return open(node, bytes);
@@ -174,6 +181,23 @@ void HostileClients::begin_escalation(SimNode& node, const ChoiceStream& choices
                    to_resp(split_redis_commands(request.command)[0]),
          /*logs_in=*/false);
   }
+}
+
+void HostileClients::begin_farewell(SimNode& node, const ChoiceStream& choices) {
+  std::string bytes = to_resp({"ECHO", "first"});
+  std::vector<std::string> expected(node.admin_secret().empty() ? 0 : 1, "OK");
+  expected.emplace_back("first");
+  for (uint64_t left = choices.below(Decision::kElement, 12); left > 0; --left) {
+    const std::string text = absl::StrCat("hostile", left, ".");
+    const uint64_t form = choices.below(Decision::kOperation, 4);
+    bytes += form == 0 ? "ECHO " + text + "\r\n" : to_resp({form == 1 ? "ECHO" : "EXISTS", text});
+    expected.push_back(form <= 1 ? text : "");
+  }
+  const bool quits = choices.chance(Decision::kDisconnect, 500'000);
+  expected.emplace_back(quits ? "OK" : "ERR Protocol error");
+  const size_t earlier = attack_->connections.size();
+  open(node, bytes + (quits ? "QUIT\r\n" : "*1\r\n!\r\n") + "ECHO ignored\r\n");
+  if (attack_->connections.size() > earlier) attack_->connections.back().expected = expected;
 }
 
 bool HostileClients::advance(FaultHost& host, const ChoiceStream& choices, uint64_t now_us) {
@@ -197,6 +221,8 @@ bool HostileClients::advance(FaultHost& host, const ChoiceStream& choices, uint6
     case Kind::kIntrusion:
       check_intrusion();
       return false;
+    case Kind::kFarewell:
+      return await_farewell();
     case Kind::kPatterns:
       if (attack_->steps == 1) {
         const std::vector<uint32_t> machines = host.machines_in_service();
@@ -274,6 +300,34 @@ bool HostileClients::await_echoes() {
   if (is_waiting && attack_->steps >= kMaxAttackSteps)
     report(Property::kResponseWithinDeadline,
            "does not resume a pipeline whose client has stalled");
+  return is_waiting;
+}
+
+// The node answers all earlier commands in order, and then closes the connection.
+bool HostileClients::await_farewell() {
+  const bool may_close =
+      !has_default_limits(plan_) || plan_.idle_timeout_ms < ConnectionPlan().idle_timeout_ms;
+  bool is_waiting = false;
+  for (const Connection& connection : attack_->connections) {
+    std::string input = connection.input;
+    if (input.starts_with('-')) continue;  // the connection or its login was rejected
+    size_t count = 0;
+    while (const std::optional<RedisValue> reply = RedisValue::take(&input)) {
+      const std::string expected =
+          count < connection.expected.size() ? connection.expected[count] : "no reply";
+      ++count;
+      if (expected.empty()
+              ? reply->type == ':' || (reply->type == '-' && !reply->text.starts_with("ERR Prot"))
+              : reply->text.starts_with(expected))
+        continue;
+      report(Property::kExactlyOneResponse,
+             absl::StrCat("sends ", reply->describe(), " as reply ", count, " of a pipeline"));
+    }
+    is_waiting |=
+        connection.socket->node_balance() || (count < connection.expected.size() && !may_close);
+  }
+  if (is_waiting && attack_->steps >= kMaxAttackSteps)
+    report(Property::kExactlyOneResponse, "does not complete a pipeline before it disconnects");
   return is_waiting;
 }
 

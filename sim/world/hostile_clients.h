@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "sim/workload/user_workload.h"
 #include "sim/world/fault_injector.h"
@@ -32,11 +33,14 @@ class HostileClients {
     kFlood,       // opens too many connections
     kIntrusion,   // sends requests without a valid login
     kEscalation,  // logs in, and sends admin requests without the permission
+    kFarewell,    // ends a pipeline of slow and fast commands with QUIT or a protocol error
     kPatterns,    // subscribes to expensive patterns, and publishes many messages
   };
   struct Connection {
     std::unique_ptr<ClientSocket> socket;
     std::string input = {};
+    // For kFarewell: the start of each reply's text; empty for any integer or command error.
+    std::vector<std::string> expected = {};
   };
   struct Attack {
     Kind kind = Kind::kGarbage;
@@ -52,11 +56,13 @@ class HostileClients {
 
   void begin(SimNode& node, const ChoiceStream& choices);
   void begin_escalation(SimNode& node, const ChoiceStream& choices);
+  void begin_farewell(SimNode& node, const ChoiceStream& choices);
   void open(SimNode& node, const std::string& bytes, bool logs_in = true);
   // Returns false when the attack is over.
   bool advance(FaultHost& host, const ChoiceStream& choices, uint64_t now_us);
   bool await_idle_timeout(uint64_t now_us);
   bool await_echoes();
+  bool await_farewell();
   bool await_eviction();
   void check_memory();
   void check_flood(FaultHost& host);

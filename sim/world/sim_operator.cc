@@ -5,7 +5,9 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "core/api/messages.h"
 #include "core/cluster/config/acceptors.h"
 #include "core/cluster/config/configuration.h"
@@ -615,6 +617,37 @@ bool SimOperator::needs_forced_recovery() const {
   return !cluster::has_acceptor_majority(*latest, running);
 }
 
+// The plan must count every partition in which some bucket has no replica among the survivors.
+void SimOperator::preview_forced_recovery(const std::vector<std::string>& survivors) {
+  SimNode& contact = host_.machine(force_.contact_machine);
+  if (!contact.is_up()) return;
+  const auto before = contact.shards()[0].configuration();
+  const auto check = [this, &contact, before, survivors](const PlanInfo& plan) {
+    if (plan.error || contact.shards()[0].configuration() != before) return;
+    std::set<uint16_t> lost;
+    for (const auto& row : before->buckets) {
+      for (uint16_t p = 0; p < before->ring_size; ++p) {
+        const PlacementId placement = {row.second.config.replication_n, p};
+        const auto has_replica = [&](const Member& member) {
+          return std::ranges::count(survivors, member.node_id) != 0 &&
+                 contains(before->owners(placement, before->site_of(member.node)), member.node);
+        };
+        if (std::ranges::none_of(before->members, has_replica)) lost.insert(p);
+      }
+    }
+    const std::string warnings = absl::StrJoin(plan.warnings, " ");
+    findings_.record_check(Property::kAdminResponseValid, !lost.empty());
+    for (size_t count = lost.size(); count <= before->ring_size; ++count) {
+      if (count == 0 || absl::StrContains(warnings, absl::StrCat("up to ", count, " of"))) return;
+    }
+    findings_.record_violation(
+        Property::kAdminResponseValid,
+        absl::StrCat("a forced recovery loses ", lost.size(), " partitions, but: ", warnings));
+  };
+  contact.admin().preview_change({.change = ClusterChange::Kind::kForce, .survivors = survivors},
+                                 check);
+}
+
 void SimOperator::force_recovery() {
   const std::vector<uint32_t> survivors = members();
   if (survivors.empty()) return;
@@ -622,6 +655,7 @@ void SimOperator::force_recovery() {
   for (const uint32_t machine : survivors) change.survivors.push_back(machine_name(machine));
   host_.fault_history().has_forced_recovery = true;
   force_.contact_machine = pick(force_.kind, survivors);
+  preview_forced_recovery(change.survivors);
   send(force_, std::move(change));
 }
 

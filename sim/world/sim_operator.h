@@ -162,6 +162,7 @@ class SimOperator {
   void recover_excluded_machines(uint64_t quiet_us);
   void remove_absent_members();
   bool needs_forced_recovery() const;
+  void preview_forced_recovery(const std::vector<std::string>& survivors);
   void force_recovery();
   uint64_t total_member_boot_count() const;
   void check_clones(bool is_quiet);

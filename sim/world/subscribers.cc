@@ -9,7 +9,10 @@ namespace vordb::sim {
 
 namespace {
 constexpr uint32_t kFirstSubscriber = 1 << 21;
-}
+// Each matches the channel "news". The others must neither add messages nor hide these.
+constexpr const char* kMatchingPatterns[] = {"ne*", "n[a-f]ws", "n?ws", "\\news", "*s", "ne[^x]*"};
+constexpr const char* kOtherPatterns[] = {"na*", "n[f-z]ws", "new", "news?", "nf*", "m*", "\\*"};
+}  // namespace
 
 std::vector<RedisCommand> redis_login(const SimNode& node) {
   if (node.admin_secret().empty()) return {};
@@ -29,6 +32,7 @@ void Subscribers::step(FaultHost& host, Chooser& chooser, bool is_loading, Findi
     }
   }
   for (auto& [machine, subscriber] : subscribers_) {
+    subscriber.may_miss |= host.links().is_wan_congested();
     const bool toggles =
         is_loading ? chooser.stream(StreamKind::kSubscribers, machine)
                          .chance(Decision::kStallReader, subscriber.is_reading ? 500 : 10'000)
@@ -46,15 +50,25 @@ void Subscribers::subscribe(SimNode& node, const ChoiceStream& choices, Findings
       /*has_lane=*/false);
   if (!socket) return;
   for (const RedisCommand& command : redis_login(node)) socket->send(to_resp(command));
-  socket->send(choices.chance(Decision::kOperation, 500'000) ? to_resp({"PSUBSCRIBE", "ne*"})
-                                                             : to_resp({"SUBSCRIBE", "news"}));
-  subscribers_[machine] = {node.start_id(), std::move(socket)};
+  RedisCommand command = {"SUBSCRIBE", "news"};
+  if (choices.chance(Decision::kOperation, 500'000)) {
+    command = {"PSUBSCRIBE",
+               kMatchingPatterns[choices.below(Decision::kElement, std::size(kMatchingPatterns))]};
+    for (const char* pattern : kOtherPatterns) {
+      if (choices.chance(Decision::kElement, 500'000)) command.emplace_back(pattern);
+    }
+  }
+  socket->send(to_resp(command));
+  const Member* member = node.shards()[0].configuration()->member(node.shards()[0].node());
+  // Publishers may not know yet of a member that is joining.
+  subscribers_[machine] = {node.start_id(), std::move(socket),
+                           /*may_miss=*/!member || member->status == MemberStatus::kJoining};
 }
 
 void Subscribers::on_end(const SimNode& node, Findings& findings) {
   const Subscriber subscriber = std::move(subscribers_.extract(node.number()).mapped());
-  if (has_failures_ || node.start_id() != subscriber.start_id || node.is_stopping() ||
-      !node.shards()[0].configuration()->is_member(node.shards()[0].node()))
+  if (has_failures_ || subscriber.may_miss || node.start_id() != subscriber.start_id ||
+      node.is_stopping() || !node.shards()[0].configuration()->is_member(node.shards()[0].node()))
     return;
   findings.record_violation(Property::kRedisNoDisruption,
                             absl::StrCat("n", node.number(), " has disconnected its subscriber"));

@@ -37,6 +37,7 @@ class Subscribers {
   struct Subscriber {
     uint32_t start_id = 0;
     std::unique_ptr<ClientSocket> socket = {};
+    bool may_miss = false;  // messages, even without failures, so that it may be disconnected
     std::string input = {};
     uint64_t first_message = UINT64_MAX;  // the first one after its subscription was confirmed
     bool is_reading = true;

@@ -931,6 +931,7 @@ void World::advance_phase() {
   switch (phase_) {
     case Phase::kBootstrap:
       if (poll_bootstrap_faults()) return;
+      limit_us += 8'000 * owed().max_clock_lead_ms;
       reason = why_not_quiescent();
       property = Property::kClusterConvergence;
       if (reason.empty()) return enter_phase(Phase::kSetup);

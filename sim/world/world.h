@@ -308,6 +308,7 @@ class World : public ClientHost,
   const char* find_problem(uint32_t index, uint64_t since_us) const;
   void check_site_lag(uint32_t asked, const std::string& site, uint64_t sent_us, uint64_t lag_ms);
   bool has_lasting_problem() const;
+  void poll_members();
   void poll_scrubs();
   void start_scrub_command(const DamagedRecord& damage);
   bool is_still_damaged(const DamagedRecord& damage) const;

@@ -44,6 +44,7 @@ uint64_t minus_or_zero(uint64_t time_us, uint64_t duration_us) {
 void World::poll_reports() {
   http_.collect();
   poll_scrubs();
+  if (phase_ == Phase::kSettle) return poll_members();
   if (phase_ != Phase::kLoad && phase_ != Phase::kPermanentFaults && phase_ != Phase::kProbe)
     return;
   const ChoiceStream choices = chooser_.stream(StreamKind::kMonitor);
@@ -74,14 +75,24 @@ void World::poll_reports() {
       !node(asked).is_up() || !sim_operator_->accepts_clients(asked) ||
       http_.is_waiting_for(node(asked), kHealthPath))
     return;
-  http_.get(machine(asked), kMembersPath,
-            [this, asked, sent_us = now_us_](const HttpResult& result) {
-              if (result.status == 200) check_members(asked, sent_us, result.body);
-            });
+  poll_members();
   http_.get(machine(asked), kHealthPath,
             [this, asked, sent_us = now_us_,
              configuration = node(asked).shards()[0].configuration()](const HttpResult& result) {
               if (result.status == 200) check_health(asked, sent_us, *configuration, result.body);
+            });
+}
+
+void World::poll_members() {
+  const std::vector<uint32_t> machines = machines_in_service();
+  const uint32_t asked =
+      machines[chooser_.stream(StreamKind::kMonitor).below(Decision::kNode, machines.size())];
+  if (!node(asked).is_up() || !sim_operator_->accepts_clients(asked) ||
+      http_.is_waiting_for(node(asked), kMembersPath))
+    return;
+  http_.get(machine(asked), kMembersPath,
+            [this, asked, sent_us = now_us_](const HttpResult& result) {
+              if (result.status == 200) check_members(asked, sent_us, result.body);
             });
 }
 
@@ -212,19 +223,33 @@ void World::check_health(uint32_t asked, uint64_t sent_us, const Configuration& 
   safe_reported_us_ = now_us_;
 }
 
-// A member that has long been down is not connected, and all are in a cluster that has recovered.
+// A member that has long been down is not connected. All are soon after the last fault, however
+// long it has lasted.
 void World::check_members(uint32_t asked, uint64_t sent_us, const std::string& body) {
   if (!owed().has_unique_members) return;
   const auto report = nlohmann::json::parse(body);
   const uint64_t since_us = minus_or_zero(sent_us, 2 * recovery_time_us(scenario_));
+  const uint64_t recovered_us = minus_or_zero(sent_us, recovery_time_us(scenario_));
+  const bool is_calm =
+      std::max({last_unhealthy_us_, machines_[asked].last_boot_us, false_suspicion_us_,
+                wrong_time_until_us_, fault_delays_end_us_}) < recovered_us &&
+      fault_history_.lost_disks == 0 && !faults_->had_fault_since(recovered_us) &&
+      !was_paused_since(recovered_us, [](const SimNode&) { return true; });
   for (const auto& member : report["members"]) {
     const auto index = parse_node_name(member["node_id"], node_count());
     if (!index || sim_operator_->has_clone() || node(asked).paused_until_us() > since_us) continue;
-    const bool is_gone = !node(*index).is_up() && machines_[*index].last_crash_us < since_us;
     const bool is_healthy = member["connected"] && member["status"] == "up";
-    if (is_gone ? !member["connected"]
-                : is_healthy || phase_ != Phase::kProbe || has_lasting_problem())
+    if (!node(*index).is_up() && machines_[*index].last_crash_us < since_us) {
+      // Another machine may have taken the address, which only a heartbeat timeout reveals.
+      if (!member["connected"] || machines_[asked].last_boot_us > since_us) continue;
+    } else if (phase_ == Phase::kProbe) {
+      if (is_healthy || has_lasting_problem()) continue;
+    } else if (member["connected"] || member["status"] != "up" || !is_calm ||
+               !is_serving_member(*index) || !is_serving_member(asked) ||
+               machines_[*index].last_boot_us > recovered_us ||
+               member["address"] != node(*index).options().address) {
       continue;
+    }
     findings_.record_violation(
         Property::kHealthAccurate,
         absl::StrCat("n", asked, " wrongly reports the member ", member.dump()));
@@ -355,7 +380,11 @@ void World::start_scrub_command(const DamagedRecord& damage) {
                                  command))
       return;
     findings_.record_check(Property::kScrubAccurate, true);
-    if (!is_still_damaged(damage)) return;
+    // The record may have been repaired, and then damaged in the same way.
+    const auto is_repetition = [&](const DamagedRecord& other) {
+      return other.key == damage.key && other.time_us > damage.time_us;
+    };
+    if (!is_still_damaged(damage) || std::ranges::any_of(damaged_records_, is_repetition)) return;
     findings_.record_violation(
         Property::kScrubAccurate,
         absl::StrCat("a scrub on n", damage.machine, " succeeds, but its record ",
