@@ -11,9 +11,9 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_format.h"
 #include "core/base/assert.h"
+#include "core/env/clock.h"
 #include "core/types/redis/commands/command_table.h"
 #include "core/types/redis/script/script.h"
-#include "sim/machine/sim_clock.h"
 
 namespace vordb::sim {
 
@@ -261,9 +261,10 @@ class Execution {
           reply.type == '-' || reply.unordered_group != 0 || (*known)[0].ends_with("TTL");
       write_reply(reply, out);
     };
-    const uint64_t now_us = 0;
-    const NodeTime time(now_us);
-    SimClock clock(time);
+    struct : Clock {
+      uint64_t wall_ms() override { return 0; }
+      uint64_t monotonic_us() override { return 0; }
+    } clock;
     redis::ScriptBudget budget(clock, {});
     const std::vector<std::string_view> words(command.begin(), command.end());
     std::string encoded;

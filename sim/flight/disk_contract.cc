@@ -6,7 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "sim/machine/trace.h"
-#include "sim/replay/printable.h"
+#include "sim/random/printable.h"
 
 namespace vordb::sim {
 

@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "sim/replay/printable.h"
+#include "sim/random/printable.h"
 
 namespace vordb::sim {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "sim/replay/printable.h"
+#include "sim/random/printable.h"
 
 namespace vordb::sim {
 

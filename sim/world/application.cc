@@ -11,7 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/types/redis/commands/resp.h"
 #include "sim/checkers/redis_oracle.h"
-#include "sim/replay/printable.h"
+#include "sim/random/printable.h"
 #include "sim/world/subscribers.h"
 
 namespace vordb::sim {
@@ -365,7 +365,7 @@ AnomalyReport Application::find_anomalies(const std::vector<Incident>& incidents
   for (Anomaly& anomaly : report.anomalies) {
     const Incident* cause = nullptr;
     for (const Incident& incident : incidents) {
-      if (incident.is_fault && incident.begin_us <= anomaly.time_us &&
+      if (incident.is_fault && incident.begin_us < anomaly.time_us &&
           incident.end_us + kAftermathUs >= anomaly.previous_write_us &&
           (!cause || cause->end_us < anomaly.time_us))
         cause = &incident;

@@ -14,7 +14,7 @@
 #include "sim/cli/common/output.h"
 #include "sim/cli/runs/run_report.h"
 #include "sim/machine/node.h"
-#include "sim/replay/printable.h"
+#include "sim/random/printable.h"
 #include "sim/replay/utc_time.h"
 
 namespace vordb::sim::cli {

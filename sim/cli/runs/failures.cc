@@ -10,7 +10,7 @@
 #include "sim/checkers/property_description.h"
 #include "sim/cli/common/arguments.h"
 #include "sim/cli/runs/run_report.h"
-#include "sim/replay/printable.h"
+#include "sim/random/printable.h"
 #include "sim/replay/provenance.h"
 #include "sim/replay/signature.h"
 

@@ -14,7 +14,7 @@
 #include "sim/cli/runs/stats_json.h"
 #include "sim/random/fault_point_injector.h"
 #include "sim/random/pluralize.h"
-#include "sim/replay/printable.h"
+#include "sim/random/printable.h"
 #include "sim/replay/provenance.h"
 
 namespace vordb::sim::cli {
