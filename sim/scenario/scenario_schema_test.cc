@@ -202,12 +202,15 @@ TEST_CASE("schema: uses only the keywords that check_against_schema() implements
       {"integer", {"minimum", "maximum"}},
       {"boolean", {}}};
   const std::function<void(const Json&)> check_keywords = [&](const Json& part) {
-    std::set<std::string> keywords = keywords_by_type.at(part.at("type"));
+    // A step of a timeline is a string or an object.
+    const Json& type = part.at("type");
+    const std::string name = type == Json::array({"string", "object"}) ? Json("object") : type;
+    std::set<std::string> keywords = keywords_by_type.at(name);
     keywords.insert({"$schema", "type", "title", "description", "default"});
-    for (const std::string& name : names_of(part)) CHECK_MESSAGE(keywords.contains(name), name);
+    for (const std::string& each : names_of(part)) CHECK_MESSAGE(keywords.contains(each), each);
     if (part["type"] == "integer") CHECK((part.contains("minimum") && part.contains("maximum")));
     if (part["type"] == "array") check_keywords(part.at("items"));
-    if (part["type"] != "object") return;
+    if (name != "object") return;
     for (const Json& setting : part.at("properties")) check_keywords(setting);
   };
   check_keywords(schema());

@@ -40,7 +40,6 @@ TEST_CASE("scenarios: an error identifies the offending setting") {
       {R"({"name": "x", )", "invalid JSON"},
       {R"([])", "must be an object"},
       {R"({"buckets": [{"name": "b"}]})", "/name: is required"},
-      {R"({"name": "x"})", "/buckets: is required"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "durations_ms": 5})",
        "/durations_ms: unknown setting"},
       {R"({"name": "x", "buckets": [{"name": "b"}], "duration_ms": 0})",

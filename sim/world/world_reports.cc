@@ -44,7 +44,7 @@ uint64_t minus_or_zero(uint64_t time_us, uint64_t duration_us) {
 void World::poll_reports() {
   http_.collect();
   poll_scrubs();
-  if (phase_ == Phase::kSettle) return poll_members();
+  if (phase_ == Phase::kSettle && faults_->last_fault_end_us() != 0) return poll_members();
   if (phase_ != Phase::kLoad && phase_ != Phase::kPermanentFaults && phase_ != Phase::kProbe)
     return;
   const ChoiceStream choices = chooser_.stream(StreamKind::kMonitor);

@@ -16,7 +16,7 @@ const std::string kScenario = std::string(VORDB_SOURCE_DIR) + "/scenarios/one-no
 const std::string kTinyRun =
     R"( --set 'buckets=[{"name": "few", "type": "lww", "keys": 2}]' --set 'minimum.required_properties=[]')"
     R"( --set 'operations={"put": 1, "get": 1}' --set duration_ms=20 --set settle_ms=0)"
-    R"( --set clients.count=1 --set clients.max_think_us=100000 --seed 3 )";
+    R"( --set clients.count=1 --set clients.max_think_us=100000 --set redis.clients=0 --seed 3 )";
 
 TEST_CASE("sim: promote writes a golden script, and --rewrite restores its expected output") {
   const TempDir dir;
