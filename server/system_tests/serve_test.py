@@ -89,8 +89,18 @@ class ServeTest(SystemTest):
             http.sendall(b"GET /readyz HTTP/1.1\r\nHost: localhost\r\n\r\n")
             self.assertIn(b" 200 ", http.recv(100))
         process.send_signal(signal.SIGINT)
-        self.assertIn("0 results that a single Redis could not have given", process.stdout.read())
-        self.assertEqual(process.wait(), 0)
+        self.assertRegex(process.stdout.read(), "(?s)0 results that a single Redis could not have given.*FAILED step: cutt")
+        self.assertEqual(process.wait(), 1)
+
+    def test_missed_expectations_and_unreached_steps_are_reported(self):
+        scenario = self.write_scenario(timeline=["30m crash n1"])
+        self.assertIn("1 step had finished, starting with: crash n1", run(SIMULATOR, "serve", scenario, "--", "true"))
+        process, _ = self.start_server()
+        process.stdin.write("a@n0: GET x => 1\n")
+        self.read_until(process, "expected 1")
+        process.stdin.write("quit\n")
+        self.assertIn("FAILED step: a@n0: GET x returned nil", process.stdout.read())
+        self.assertEqual(process.wait(), 1)
 
     def test_the_recording_of_a_killed_run_is_replayed(self):
         recording = self.directory / "run.rec"

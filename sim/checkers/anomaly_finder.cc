@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
 #include "core/types/redis/commands/command_table.h"
 #include "core/types/redis/script/script.h"
 #include "sim/checkers/redis_oracle.h"
@@ -177,7 +178,8 @@ class KeyChecker {
     is_unknown_ = orders_.empty();
     mismatch_.reset();
     std::set<Order> extended = extend_orders(queue);
-    ++(is_unknown_ ? report_.unchecked_calls : report_.checked_calls);
+    const bool is_assumed = assumed_.erase(&call) != 0;
+    ++(is_unknown_ || is_assumed ? report_.unchecked_calls : report_.checked_calls);
     const bool is_unexplained = extended.empty() && !is_unknown_;
     if (is_unexplained && !sequential_) sequential_ = orders_.begin()->second;
     if (!continue_sequentially(call) && is_unexplained) report_anomaly(call);
@@ -211,8 +213,24 @@ class KeyChecker {
     return is_match && sequential_;
   }
 
-  // No write of another connection may have ended during the call. Each pending call may precede
-  // it.
+  // Whether both calls got the same value from a counter that has only moved in one direction.
+  bool is_repetition(const RedisCall& call, const RedisCall& other) const {
+    const Step &own = call.steps[0], &theirs = other.steps[0];
+    const auto is_same_command = [&](const RedisCall* each) {
+      return each->steps.size() == 1 && each->steps[0].command == own.command;
+    };
+    // The first increment after an expiration can repeat a value.
+    const std::string amount = own.command.size() > 2 ? own.command[2] : "1";
+    return is_increment(own) && amount != "0" && own.reply && theirs.reply &&
+           own.reply->type == ':' && own.reply->text == theirs.reply->text &&
+           absl::StripPrefix(own.reply->text, "-") != absl::StripPrefix(amount, "-") &&
+           last_write_end_ < other.begin && std::ranges::all_of(pending_, [&](const auto& row) {
+             return row.second.size() == 1 && is_same_command(row.second[0]);
+           });
+  }
+
+  // No write of another connection may have ended during the call. A pending call may precede it,
+  // and then cannot be checked.
   void resume_after(const RedisCall& call, uint64_t queue) {
     const std::optional<RedisModel> state = revealed_state(call.steps.back(), time_of(call));
     if (!state || call.is_uncertain ||
@@ -220,7 +238,8 @@ class KeyChecker {
       return;
     orders_ = {{{}, *state}};
     for (const auto& [other, calls] : pending_) {
-      if (other == queue) continue;
+      if (other == queue || is_repetition(call, *calls[0])) continue;
+      assumed_.insert(calls.begin(), calls.end());
       if (orders_.size() * (calls.size() + 1) > kMaxResumedOrders) return orders_.clear();
       for (Order order : std::set(orders_)) {
         while (order.first[other]++ < calls.size()) orders_.insert(order);
@@ -247,6 +266,7 @@ class KeyChecker {
   AnomalyReport& report_;
   std::map<uint64_t, std::deque<const RedisCall*>> pending_;  // an uncertain call has its own queue
   std::set<Order> orders_;                                    // empty: the state is unknown
+  std::set<const RedisCall*> assumed_;  // pending calls that an order includes without a check
   bool is_unknown_ = false;
   std::optional<RedisModel> sequential_;  // since the first anomaly, regardless of the replies
   std::optional<std::pair<const Step*, RedisValue>> mismatch_;  // with the model's reply

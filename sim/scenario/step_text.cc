@@ -92,7 +92,18 @@ struct Line {
   std::string expected;
 };
 
-// A word in quotes may contain spaces. Within double quotes, a backslash escapes a character.
+// Decodes the escape that follows a backslash, as redis-cli does, and moves `at` to its last byte.
+char take_escape(std::string_view text, size_t& at) {
+  if (const size_t index = std::string_view("nrtab").find(text[at]); index != std::string::npos)
+    return "\n\r\t\a\b"[index];
+  if (text[at] != 'x' || at + 2 >= text.size() || !absl::ascii_isxdigit(text[at + 1]) ||
+      !absl::ascii_isxdigit(text[at + 2]))
+    return text[at];
+  at += 2;
+  return char(std::stoi(std::string(text.substr(at - 1, 2)), nullptr, 16));
+}
+
+// A word in quotes may contain spaces, and one in double quotes escapes.
 Line split_line(std::string_view text) {
   Line line;
   for (size_t at = 0; (at = text.find_first_not_of(" \t\r", at)) < text.size(); line.end = at) {
@@ -104,8 +115,8 @@ Line split_line(std::string_view text) {
     std::string& word = line.words.emplace_back();
     if (const char quote = text[at]; quote == '\'' || quote == '"') {
       for (++at; at < text.size() && text[at] != quote; ++at) {
-        at += quote == '"' && text[at] == '\\' && at + 1 < text.size();
-        word += text[at];
+        const bool is_escape = quote == '"' && text[at] == '\\' && at + 1 < text.size();
+        word += is_escape ? take_escape(text, ++at) : text[at];
       }
       if (at++ == text.size()) fail("a quotation mark is not closed");
     } else {
@@ -219,7 +230,7 @@ class Parser {
     const redis::Command* const command = redis::find_command(step_.command[0]);
     if (!command)
       fail_unknown("Redis command", step_.command[0], names,
-                   "see docs/reference/redis-commands.md");
+                   "docs/reference/redis-commands.md lists the supported ones");
     const std::vector<std::string_view> arguments(step_.command.begin(), step_.command.end());
     if (std::string error; !redis::resolve_command(arguments, &error))
       fail(error.substr(error.find(' ') + 1), "; write ", step_.command[0], " ",
@@ -259,6 +270,9 @@ class Parser {
         step_.machines = take_targets();
         step_.is_one_way = accept("to");
         if (step_.is_one_way || accept("from")) step_.others = take_targets();
+        if (step_.others.empty() ? step_.machines == machines_of("all")
+                                 : step_.machines == step_.others)
+          fail("this cuts no link, because both sides have the same nodes; write ", usage_);
         return;
       case Action::kPause:
       case Action::kStallDisk:

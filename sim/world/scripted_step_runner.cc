@@ -127,9 +127,12 @@ void ScriptedStepRunner::start() {
 
 void ScriptedStepRunner::add_line(const std::string& line) {
   absl::StatusOr<ScriptedStep> step = parse_step(line, scenario_);
-  if (!step.ok()) return host_.trace_step(absl::StrCat("error: ", step.status().message()));
-  if (const std::string problem(check_step(scenario_, *step).message()); !problem.empty())
-    return host_.trace_step("error" + problem.substr(problem.find(':')));
+  std::string problem(step.ok() ? check_step(scenario_, *step).message() : step.status().message());
+  if (!problem.empty()) {
+    problem = step.ok() ? problem.substr(problem.find(':')) : ": " + problem;
+    failed_lines_.push_back(line + problem);
+    return host_.trace_step("error" + problem);
+  }
   step->follows_previous &= steps_.size() > scenario_.timeline.size() && !steps_.back().is_finished;
   if (!step->follows_previous)
     host_.schedule_step(uint32_t(steps_.size()),
@@ -292,7 +295,10 @@ void ScriptedStepRunner::await(uint32_t index, std::function<std::string()> obst
     const std::string reason = obstacle();
     if (reason.empty()) return finish(index);
     if (host_.now_us() > steps_[index].start_us + kMaxStepUs)
-      postpone(index, absl::StrCat("after ", kMaxStepUs / 1'000'000, " s, ", reason));
+      postpone(index, absl::StrCat("after ", kMaxStepUs / 1'000'000, " s, ", reason,
+                                   host_.faults().had_device_fault_since(host_.now_us())
+                                       ? "; a cut lasts until `heal`, even for new machines"
+                                       : ""));
   };
 }
 
@@ -424,9 +430,17 @@ void ScriptedStepRunner::finish(uint32_t index, const StepResult& result, std::s
 }
 
 void ScriptedStepRunner::report(Property property, uint32_t index, const std::string& problem) {
-  if (index < scenario_.timeline.size())
-    host_.findings().record_violation(
-        property, absl::StrCat("/timeline/", index, ": ", describe_step(steps_[index]), problem));
+  const std::string text = describe_step(steps_[index]) + problem;
+  if (index >= scenario_.timeline.size()) return failed_lines_.push_back(text);
+  host_.findings().record_violation(property, absl::StrCat("/timeline/", index, ": ", text));
+}
+
+std::vector<std::string> ScriptedStepRunner::unfinished_steps() const {
+  std::vector<std::string> texts;
+  for (const Step& step : steps_) {
+    if (!step.is_finished && !step.text.starts_with('#')) texts.push_back(describe_step(step));
+  }
+  return texts;
 }
 
 }  // namespace vordb::sim

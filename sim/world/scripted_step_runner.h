@@ -67,6 +67,9 @@ class ScriptedStepRunner {
   // One line per finished step, in the order in which they finished.
   const std::vector<std::string>& lines() const { return lines_; }
   const std::map<size_t, StepResult>& results() const { return results_; }  // by index
+  // The typed lines that were invalid, could not run or missed their expectation, with the reason.
+  const std::vector<std::string>& failed_lines() const { return failed_lines_; }
+  std::vector<std::string> unfinished_steps() const;
 
  private:
   struct Step : ScriptedStep {
@@ -101,6 +104,7 @@ class ScriptedStepRunner {
   std::set<uint32_t> stopped_nodes_;
   std::map<uint32_t, uint64_t> pending_requests_;  // step -> time at which it was sent
   std::vector<std::string> lines_;
+  std::vector<std::string> failed_lines_;
   std::map<size_t, StepResult> results_;
 };
 

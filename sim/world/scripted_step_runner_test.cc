@@ -65,6 +65,7 @@ TEST_CASE("timeline: a step in text form meets only the right expectation") {
       "");
   CHECK(run_steps(R"("a@n0: SET k v", "a: GET k => 'w'")") ==
         "timeline_expectations: /timeline/1: a: GET k returned 'v'; expected 'w'");
+  CHECK(run_steps(R"("a@n0: SET k \"\\x41\\n\"", "a: STRLEN k => 2")") == "");
   CHECK(run_steps(R"("lose-disk all")").starts_with("timeline_steps_run: /timeline/0: "));
 }
 
@@ -99,6 +100,17 @@ TEST_CASE("timeline: anomalies are found during a partition, and only then") {
   for (const char* kind : {"n: a repeated or skipped counter value (cut n0)",
                            "lock: two holders of a lock (cut n0)", "s: a stale read"})
     CHECK_MESSAGE(kinds.find(kind) != std::string::npos, kinds);
+}
+
+TEST_CASE("timeline: each repeated counter value is counted, and a later fault is not its cause") {
+  const auto scenario = parse_scenario(R"({"name": "x", "nodes": {"count": 3},
+      "sites": {"names": ["us", "eu", "ap"]}, "timeline": ["a@us: SET w 1", "wait 1s", "b@eu: GET w",
+      "a: INCR x", "b: INCR x", "crash ap", "every 100ms a: INCR c", "every 100ms b: INCR c", "wait 1950ms"]})");
+  REQUIRE(scenario.ok());
+  const std::vector<Anomaly> anomalies = World(*scenario, 1).run().anomalies.anomalies;
+  REQUIRE(anomalies.size() == 2);
+  CHECK(anomalies[0].fault == "");
+  CHECK(anomalies[1].count >= 20);
 }
 
 TEST_CASE("timeline: each expectation holds for the right result only") {

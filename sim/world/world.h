@@ -82,6 +82,7 @@ class World : public ClientHost,
     return is_input_next() ? inputs_[0].time_us : queue_.next_time_us();
   }
   const std::vector<Incident>& incidents() const { return incidents_; }
+  const ScriptedStepRunner& scripted_steps() const { return scripted_steps_; }
 
   // Serializes and deserializes every shard, to test that doing so does not affect the run.
   void reload_shards() {

@@ -124,7 +124,9 @@ int rewrite(const std::string& path, const Scenario& scenario, uint64_t seed) {
       nlohmann::json::parse(scenario.text).value("timeline", nlohmann::json());
   for (size_t index = 0; index < lines.size(); ++index) {
     if (!lines[index].is_string()) continue;
-    const std::string old = lines[index].dump();
+    std::string old = lines[index].dump();
+    if (text.find(old, position) == std::string::npos)
+      old = lines[index].dump(-1, ' ', /*ensure_ascii=*/true);
     position = text.find(old, position);
     if (position == std::string::npos)
       return usage_error(absl::StrCat(path, ": cannot find the step ", old,

@@ -33,6 +33,7 @@
 #include "sim/cli/common/stopwatch.h"
 #include "sim/cli/common/write_file.h"
 #include "sim/cli/runs/run_report.h"
+#include "sim/random/pluralize.h"
 #include "sim/scenario/step_text.h"
 
 namespace vordb::sim::cli {
@@ -329,17 +330,29 @@ int serve(const ServeArguments& arguments) {
     if (!run.open_ports(arguments)) return kExitUsage;
     status = run.serve(arguments.command);
   }
+  say("ending the faults, and checking the run");
   RunResult result = run.finish();
   result.seed = seed;
+  std::string notes;
+  const ScriptedStepRunner& steps = run.world().scripted_steps();
+  if (const std::vector<std::string> left = steps.unfinished_steps(); !left.empty())
+    absl::StrAppend(&notes, "\nwarning: the run ended before ", pluralize(left.size(), "step"),
+                    " had finished, starting with: ", server::printable(left[0]), "\n");
+  // A user at a terminal has seen the failure already.
+  const bool has_failed_step =
+      !steps.failed_lines().empty() && (status.has_value() || isatty(STDIN_FILENO) == 0);
+  if (has_failed_step)
+    absl::StrAppend(&notes, "\nFAILED step: ", server::printable(steps.failed_lines()[0]), "\n");
   if (file && std::ferror(file.get()) != 0)
     return not_run_error(path + ": could not be written completely");
   return print(
-      absl::StrCat("\n", format_report(*scenario, result, stopwatch.ms()),
+      absl::StrCat("\n", format_report(*scenario, result, stopwatch.ms()), notes,
                    status.value_or(0) == 0 ? ""
                                            : absl::StrCat("\n", arguments.command[0],
                                                           " exited with status ", *status, "\n"),
                    path.empty() ? "" : "\nreplay: vordb-sim replay " + shell_quote(path) + "\n"),
-      result.outcome == RunOutcome::kViolation ? kExitViolation : status.value_or(kExitPass));
+      result.outcome == RunOutcome::kViolation || has_failed_step ? kExitViolation
+                                                                  : status.value_or(kExitPass));
 }
 
 }  // namespace
