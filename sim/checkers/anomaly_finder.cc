@@ -341,8 +341,11 @@ void AnomalyFinder::split_by_key(RedisCall::Step step, StepsByKey& steps) {
       known = {kLuaCommand, script == scripts_.end() ? command[1] : script->second};
       known->insert(known->end(), command.begin() + 3, command.end());
     }
-    if (known) steps[key].push_back({*std::move(known), std::move(reply)});
-    if (!known && row->runs_on_owner()) steps[key].push_back({{anomalies::kUnknownWrite, key}});
+    if (known) {
+      steps[key].push_back({*std::move(known), std::move(reply)});
+    } else if (row->runs_on_owner()) {
+      steps[key].push_back({{anomalies::kUnknownWrite, key}});
+    }
   }
 }
 
@@ -361,7 +364,8 @@ void AnomalyFinder::record(const std::string& database, RedisCall call) {
       flushes_.emplace_back(name == "FLUSHALL" ? "" : database, call);
     recorded_bytes_ +=
         anomalies::kCallOverheadBytes + (step.reply ? anomalies::size_of(*step.reply) : 0);
-    for (const std::string& word : step.command) recorded_bytes_ += sizeof word + word.size();
+    for (const std::string& word : step.command)
+      recorded_bytes_ += sizeof(RedisCommand::value_type) + word.size();
     split_by_key(std::move(step), steps);
   }
   for (auto& [key, own] : steps) calls_[{database, key}].emplace_back(call).steps = std::move(own);

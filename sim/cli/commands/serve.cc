@@ -167,7 +167,7 @@ class ServedRun {
     if (writer_) writer_->flush();
     while (advance()) {
     }
-    const RunResult result = world_->result();
+    RunResult result = world_->result();
     if (writer_) writer_->finish({result.events, result.random_draws, result.hash, result.outcome});
     return result;
   }
@@ -296,7 +296,7 @@ absl::StatusOr<Scenario> load_served_scenario(const ServeArguments& arguments, u
     if (scenario.ok()) make_served(*scenario, {});
     return scenario;
   };
-  const absl::StatusOr<Scenario> trial = load();
+  absl::StatusOr<Scenario> trial = load();
   if (!trial.ok() || json.contains("start_time_ms")) return trial;
   const Stopwatch stopwatch;
   const uint64_t load_start_ms = ServedRun(*trial, seed, nullptr).world().now_us() / 1000;
