@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 namespace vordb {
 namespace {
@@ -39,8 +40,8 @@ ScrubResult run_scrub(ToolEnv& env, const std::string& trusted_node, bool waits)
   const Json body =
       trusted_node.empty() ? Json::object() : Json{{"trust", trusted_node}, {"accept_loss", true}};
   ScrubResult result;
-  result.start_ms =
-      env.call_admin("GET", "/admin/scrub", "", env.timeout_ms(), nullptr).at("time_ms");
+  const Json before = env.call_admin("GET", "/admin/scrub", "", env.timeout_ms(), nullptr);
+  result.start_ms = before.at("time_ms");
   result.status =
       env.call_admin("POST", "/admin/full-sync", body.dump(), env.timeout_ms(), nullptr);
   if (!waits) return result;
@@ -55,9 +56,17 @@ ScrubResult run_scrub(ToolEnv& env, const std::string& trusted_node, bool waits)
                ? "waiting for other nodes to repair their copies"
                : "";
   });
-  for (const Json& row : result.status.at("partitions"))
-    result.unverified_partitions +=
-        row.at("verified_ms").is_null() || row.at("verified_ms") < result.start_ms;
+  for (const Json& row : result.status.at("partitions")) {
+    // If the node's clock is behind, an earlier verification appears to be recent.
+    const auto is_unchanged = [&](const Json& earlier) {
+      return std::ranges::all_of(
+          std::array{"partition", "replication_n", "verified_ms"},
+          [&](const char* field) { return earlier.at(field) == row.at(field); });
+    };
+    result.unverified_partitions += row.at("verified_ms").is_null() ||
+                                    row.at("verified_ms") < result.start_ms ||
+                                    std::ranges::any_of(before.at("partitions"), is_unchanged);
+  }
   return result;
 }
 
