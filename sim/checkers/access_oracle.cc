@@ -38,6 +38,8 @@ AccessOracle::AccessOracle(const ClientRequest& request,
     : user_(request.user),
       operation_(request.operation),
       bucket_(request.bucket),
+      extra_permissions_((request.runs_script ? bit_of(Permission::kScript) : 0) |
+                         (request.returns_data ? bit_of(Permission::kRead) : 0)),
       configurations_{std::move(initial_configuration)} {
   if (operation_ == Operation::kCreateBucket) bucket_ = request.config.name;
   if (bucket_.empty()) bucket_ = row_of(row_of(operation_).type).default_bucket;
@@ -57,7 +59,8 @@ bool AccessOracle::allows(const Configuration& configuration) const {
   const Permission needed = changes_bucket_table(operation_) ? Permission::kBuckets
                             : mutates(operation_)            ? Permission::kWrite
                                                              : Permission::kRead;
-  return (permissions & (bit_of(needed) | bit_of(Permission::kAdmin))) != 0;
+  return (permissions & bit_of(Permission::kAdmin)) != 0 ||
+         (~permissions & (bit_of(needed) | extra_permissions_)) == 0;
 }
 
 // Whether the reply lists exactly the buckets on which the user has a permission.

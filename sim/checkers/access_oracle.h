@@ -32,6 +32,7 @@ class AccessOracle {
   UserId user_;
   Operation operation_;
   std::string bucket_;
+  uint32_t extra_permissions_;  // besides that of the operation
   std::vector<std::shared_ptr<const Configuration>> configurations_;  // oldest first
 };
 

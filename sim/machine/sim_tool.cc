@@ -19,50 +19,38 @@ struct ToolInterrupted {};
 
 }  // namespace
 
-class SimTool::Connection final : public FrameChannel {
- public:
-  Connection(SimTool& tool, Protocol protocol) : tool_(tool) {
-    // Resuming the procedure may destroy the connection.
-    socket = tool.node_->connect(kToolClient, protocol,
-                                 {[this](std::string_view bytes) {
-                                    input += bytes;
-                                    tool_.poll();
-                                  },
-                                  [this](bool) {
-                                    has_ended = true;
-                                    tool_.poll();
-                                  }},
-                                 /*has_lane=*/false);
-  }
+SimTool::Connection::Connection(SimTool& tool, Protocol protocol, uint64_t client) : tool_(tool) {
+  // Resuming the procedure may destroy the connection.
+  const auto on_data = [this](std::string_view bytes) {
+    input += bytes;
+    tool_.poll();
+  };
+  const auto on_end = [this](bool) {
+    has_ended = true;
+    tool_.poll();
+  };
+  socket = tool.node_->connect(kToolClient + uint32_t(client), protocol, {on_data, on_end},
+                               /*has_lane=*/false);
+}
 
-  void queue(const pb::Request& request) override { output_ += frame_of(request); }
-  absl::Status flush() override {
-    socket->send(std::exchange(output_, ""));
-    return absl::OkStatus();
-  }
-  absl::Status receive(pb::Response* response) override {
-    const auto has_frame = [this] {
-      return input.size() >= 4 && input.size() - 4 >= read_big_endian<uint32_t>(input);
-    };
-    tool_.await(uint64_t(tool_.timeout_ms()), [&] { return has_frame() || has_ended; });
-    if (std::exchange(tool_.is_reset_due_, false))
-      return absl::UnavailableError("connection reset");
-    if (!has_frame()) return absl::UnavailableError(has_ended ? "connection closed" : "timed out");
-    const uint32_t size = read_big_endian<uint32_t>(input);
-    const bool is_valid = response->ParseFromArray(input.data() + 4, int(size));
-    VORDB_ASSERT(is_valid, "a response must be valid");
-    input.erase(0, 4 + size);
-    return absl::OkStatus();
-  }
+absl::Status SimTool::Connection::flush() {
+  socket->send(std::exchange(output_, ""));
+  return absl::OkStatus();
+}
 
-  std::unique_ptr<ClientSocket> socket;  // null if the connection was refused
-  std::string input;
-  bool has_ended = false;
-
- private:
-  SimTool& tool_;
-  std::string output_;
-};
+absl::Status SimTool::Connection::receive(pb::Response* response) {
+  const auto has_frame = [this] {
+    return input.size() >= 4 && input.size() - 4 >= read_big_endian<uint32_t>(input);
+  };
+  tool_.await(uint64_t(tool_.timeout_ms()), [&] { return has_frame() || has_ended; });
+  if (std::exchange(tool_.is_reset_due_, false)) return absl::UnavailableError("connection reset");
+  if (!has_frame()) return absl::UnavailableError(has_ended ? "connection closed" : "timed out");
+  const uint32_t size = read_big_endian<uint32_t>(input);
+  const bool is_valid = response->ParseFromArray(input.data() + 4, int(size));
+  VORDB_ASSERT(is_valid, "a response must be valid");
+  input.erase(0, 4 + size);
+  return absl::OkStatus();
+}
 
 class SimTool::File final : public StagedOutput {
  public:

@@ -16,6 +16,24 @@ namespace vordb::sim {
 
 class SimTool final : public ToolEnv {
  public:
+  // A connection to the selected node. Its events resume the procedure.
+  class Connection final : public FrameChannel {
+   public:
+    // `client` selects the shard that serves it.
+    Connection(SimTool& tool, Protocol protocol, uint64_t client = 0);
+    void queue(const pb::Request& request) override { output_ += frame_of(request); }
+    absl::Status flush() override;
+    absl::Status receive(pb::Response* response) override;
+
+    std::unique_ptr<ClientSocket> socket;  // null if the connection was refused
+    std::string input;
+    bool has_ended = false;
+
+   private:
+    SimTool& tool_;
+    std::string output_;
+  };
+
   SimTool(Trace& trace, const uint64_t& now_us) : trace_(trace), now_us_(now_us) {}
 
   // Starts a procedure, which may block. The previous one must be done.
@@ -39,6 +57,12 @@ class SimTool final : public ToolEnv {
     is_interrupt_reset_ = is_reset;
   }
 
+  // Returns false after `timeout_ms`.
+  bool await(uint64_t timeout_ms, const std::function<bool()>& condition);
+  std::optional<HttpResult> send_http(const std::string& method, const std::string& target,
+                                      const std::string& body, int timeout_ms);
+  std::string& file(const std::string& path) { return files_[path]; }
+
   // ---- ToolEnv
   uint64_t steady_ms() override { return now_us_ / 1000; }
   uint64_t wall_ms() override { return node_->time().true_ms(); }
@@ -60,13 +84,7 @@ class SimTool final : public ToolEnv {
   void require_confirmation(bool /*yes*/, const std::string& /*warning*/) override {}
 
  private:
-  class Connection;
   class File;
-
-  // Returns false after `timeout_ms`.
-  bool await(uint64_t timeout_ms, const std::function<bool()>& condition);
-  std::optional<HttpResult> send_http(const std::string& method, const std::string& target,
-                                      const std::string& body, int timeout_ms);
 
   Trace& trace_;
   const uint64_t& now_us_;

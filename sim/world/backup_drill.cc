@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "core/tool/command_error.h"
 #include "core/tool/dump.h"
 #include "core/tool/dump_file.h"
 #include "core/tool/load.h"
@@ -20,6 +21,7 @@ namespace {
 
 constexpr char kSavedBucket[] = "drill-saved";
 constexpr char kCopyBucket[] = "drill-copy";
+constexpr char kSecondBucket[] = "drill-other";  // is dumped, but not loaded
 constexpr char kDumpFile[] = "dump";
 constexpr char kStateFile[] = "dump.load-state";
 constexpr int kDrillRetrySeconds = 5;
@@ -101,7 +103,7 @@ void BackupDrill::start() {
     tool_.sleep_ms(choices().below(Decision::kThinkTime, scenario_.duration_ms / 2));
     write_keys();
     for (bool resumes = false; !is_winding_down_ && !dump(resumes);)
-      resumes = !resumes && tool_.exists(StagedOutput::partial_path(kDumpFile));
+      resumes = !resumes && is_resumable_ && tool_.exists(StagedOutput::partial_path(kDumpFile));
     for (int final_attempts = 0; is_dumped_ && !is_loaded_ && final_attempts < kMaxFinalAttempts;) {
       final_attempts += is_winding_down_;
       load(tool_.exists(kStateFile) && choices().chance(Decision::kOperation, 750'000));
@@ -134,7 +136,19 @@ bool BackupDrill::create_bucket() {
   config.set_name(kSavedBucket);
   config.set_type(to_string(type_));
   config.set_ttl_seconds(has_ttl_ && type_ != BucketType::kRedis ? kDrillTtlSeconds : 0);
-  return !BulkClient(tool_, kDrillRetrySeconds).call(request).has_error();
+  BulkClient client(tool_, kDrillRetrySeconds);
+  if (client.call(request).has_error()) return false;
+  config.set_name(kSecondBucket);
+  config.set_type("lww");
+  pb::Request put = native_write(BucketType::kLww, "k0", {"other"}, 0);
+  put.mutable_put()->set_bucket(kSecondBucket);
+  try {
+    has_second_bucket_ = choices().chance(Decision::kBucket, 500'000) &&
+                         !client.call(request).has_error() && !client.call(put).has_error();
+  } catch (const CommandError&) {
+    has_second_bucket_ = false;
+  }
+  return true;
 }
 
 // In a larger drill, the first set and the first hash need two requests.
@@ -208,8 +222,11 @@ bool BackupDrill::dump(bool resumes) {
   DumpArguments arguments;
   arguments.retry_seconds = kDrillRetrySeconds;
   arguments.buckets = {kSavedBucket};
+  if (has_second_bucket_) arguments.buckets.emplace_back(kSecondBucket);
   arguments.output = kDumpFile;
   arguments.resume = resumes;
+  if (!resumes && choices().chance(Decision::kOperation, 200'000)) arguments.format = "jsonl";
+  is_resumable_ = arguments.format != "jsonl";
   tool_.remove(kDumpFile);
   const auto command = [&] {
     const auto stopped = stopped_owners();
@@ -227,8 +244,11 @@ bool BackupDrill::dump(bool resumes) {
 void BackupDrill::check_dump() {
   const std::unique_ptr<std::istream> file = tool_.open(kDumpFile);
   DumpReader reader(*file);
+  bool has_second_bucket = false;
   for (pb::DumpFrame frame; reader.next(&frame);) {
     for (const pb::DumpRecord& record : frame.data().records()) {
+      has_second_bucket |= frame.data().bucket() == kSecondBucket;
+      if (frame.data().bucket() == kSecondBucket) continue;
       Value& value = dumped_[record.key()];
       if (record.has_counter()) value.items.insert(std::to_string(record.counter()));
       if (record.has_value()) value.items.insert(record.value());
@@ -240,6 +260,7 @@ void BackupDrill::check_dump() {
   }
   if (is_excused_) return findings_.record_excuse(Property::kBackupComplete);
   findings_.record_check(Property::kBackupComplete, !acknowledged_.empty());
+  if (has_second_bucket != has_second_bucket_) return report("a complete dump lacks a bucket");
   for (const auto& [key, value] : dumped_) {
     const Value& written = written_[key];
     if (value.expires_at == written.expires_at && std::ranges::includes(written.items, value.items))
@@ -288,6 +309,7 @@ void BackupDrill::begin_audit(bool is_healthy) {
   tool_.start([this, is_healthy, has_quorum] {
     if (is_healthy && has_quorum && !((is_dumped_ || dump(false)) && (is_loaded_ || load(false))))
       return report("in a recovered cluster, a dump or load failed with " + tool_.last_outcome());
+    if (is_healthy && has_quorum && !dumped_.empty()) check_rejected_loads();
     Contents copy;
     if (!is_loaded_ || !run("reads", [&] { return !(copy = read_copy()).empty(); })) return;
     findings_.record_check(Property::kBackupComplete, !dumped_.empty());
@@ -297,6 +319,23 @@ void BackupDrill::begin_audit(bool is_healthy) {
                                    " instead of ", dumped_[key].describe()));
     }
   });
+}
+
+// These loads must fail, and leave the copy as it is.
+void BackupDrill::check_rejected_loads() {
+  LoadArguments arguments;
+  arguments.buckets = {kSavedBucket};
+  arguments.into = kCopyBucket;
+  arguments.state_file = kStateFile;
+  std::string bytes = tool_.file(kDumpFile);
+  const uint64_t form = choices().below(Decision::kMisbehavior, is_resumable_ ? 3 : 1);
+  const size_t position = choices().below(Decision::kElement, bytes.size());
+  if (form == 1) bytes.resize(position);
+  if (form == 2) bytes[position] ^= 1;
+  arguments.replace = form != 0;
+  std::istringstream input(bytes);
+  if (run("a faulty load", [&] { return load_dump(tool_, arguments, input).is_complete; }))
+    report(form == 0 ? "a load merges into a bucket that has keys" : "a damaged dump is loaded");
 }
 
 BackupDrill::Contents BackupDrill::read_copy() {

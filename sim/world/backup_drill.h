@@ -51,6 +51,7 @@ class BackupDrill {
   std::set<std::pair<uint32_t, uint32_t>> stopped_owners();
   void check_dump();
   bool load(bool resumes);
+  void check_rejected_loads();
   Contents read_copy();
   void report(const std::string& text);
 
@@ -63,6 +64,8 @@ class BackupDrill {
   std::set<std::string> acknowledged_;
   Contents dumped_;
   bool has_ttl_ = false;
+  bool has_second_bucket_ = false;
+  bool is_resumable_ = true;  // the latest dump has the binary format
   bool is_dumped_ = false;
   uint32_t load_attempts_ = 0;
   bool has_replaced_ = false;

@@ -528,10 +528,13 @@ void RedisLoad::check_shard_reply(Connection& connection, const ClientReply& rep
       tolerates_restart(config_of(connection.database)) &&
       shard.configuration()->is_member(shard.node())) {
     findings_.record_check(Property::kRedisNoDisruption, true);
-    // Requests that wait for all owners can take up the node's limit on requests in flight.
+    // Requests that wait for all owners can take up the node's limit on requests in flight, and so
+    // can the pipelines of a large backup drill that wait for a small budget of bytes.
     const bool is_crowded_out =
         reply.error.message == coordinator::kOverloadedMessage &&
         (!tolerates_restart(config_of(kStrictDatabase)) ||
+         (scenario_.backup_keys > 1'000 &&
+          scenario_.node.max_bytes_in_flight < NodeOptions().max_bytes_in_flight) ||
          std::ranges::any_of(scenario_.workload.buckets, [&](const WorkloadBucket& bucket) {
            return !tolerates_restart(bucket.config);
          }));

@@ -12,6 +12,7 @@
 #include "core/cluster/config/acceptors.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/consensus/config_operations.h"
+#include "sim/world/convergence.h"
 
 namespace vordb::sim {
 
@@ -916,6 +917,9 @@ bool SimOperator::begin_clone() {
   if (serving.size() < 2 || candidates.empty() || !describe_pending_changes().empty() ||
       !host_.is_settled() || host_.has_active_fault())
     return false;
+  std::vector<const SimNode*> nodes;
+  for (const uint32_t member : serving) nodes.push_back(&host_.machine(member));
+  if (!why_not_connected(nodes).empty()) return false;
   const uint32_t machine = pick(kind, candidates);
   const uint32_t spare = pick(kind, in_site(machine, MachineRole::kSpare));
   const std::optional<Backup>& backup = machines_[machine].backup;

@@ -180,6 +180,7 @@ World::~World() {
   chooser_.record_to(nullptr);
   backup_drill_.stop();
   scrub_tool_.stop();
+  inspection_.stop();
   for (Machine& machine : machines_) machine.node->power_off();
 }
 
@@ -294,6 +295,9 @@ void World::handle(const Event& event) {
       if (obeys_health_ && node(event.actor).has_open_requests())
         findings_.record_violation(Property::kExactlyOneResponse,
                                    machine_name(event.actor) + " exits with requests in flight");
+      if ((event.payload == 1) == machines_[event.actor].has_failed_handover)
+        findings_.record_violation(Property::kAdminResponseValid,
+                                   "the exit status of a shutdown contradicts its handover");
       return crash(event.actor, SimDiskImage::CrashKind::kKill, "shutdown for a restart");
     case EventKind::kScriptedStep:
       scripted_steps_.run_step(uint32_t(event.payload));
@@ -375,11 +379,12 @@ void World::on_handover(uint32_t node, const std::optional<ClientError>& error) 
   trace_operator(
       absl::StrCat("handover of ", machine_name(node), ": ", error ? error->message : "ok"));
   machines_[node].has_handed_over = true;
+  machines_[node].has_failed_handover = error && error->code != ErrorCode::kNotReady;
+  check_shutdown_delay(node);
   // A successor that is still joining may copy from other nodes for longer than the limit (H5).
   const bool awaits_join =
       now_us_ >= machines_[node].stopping_since_us + 10'000'000 && !why_not_quiescent().empty();
-  if (error && error->code != ErrorCode::kNotReady && !awaits_join &&
-      has_only_planned_changes(scenario_)) {
+  if (machines_[node].has_failed_handover && !awaits_join && has_only_planned_changes(scenario_)) {
     findings_.record_violation(Property::kRedisNoDisruption,
                                absl::StrCat("the handover of ", machine_name(node), " failed"));
   }
@@ -612,6 +617,7 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
   machine.node->crash(kind);
   machine.has_handed_over = false;
   machine.ready_us = 0;
+  machine.probes_us.clear();
   machine.last_crash_us = last_unhealthy_us_ = now_us_;
   disk_oracle_.inspect(index, machine.node->disk());
   oracles_->on_crash(index, step());
@@ -920,7 +926,14 @@ std::pair<Property, std::string> World::advance_probe() {
     return {Property::kResponseWithinDeadline, "writes of new keys are waiting for responses"};
   }
   const bool is_healthy = safe_us_ >= phase_since_us_ || has_lasting_problem();
-  return {Property::kHealthAccurate, is_healthy ? "" : "no restart is safe: " + restart_obstacle_};
+  if (!is_healthy) return {Property::kHealthAccurate, "no restart is safe: " + restart_obstacle_};
+  if (scenario_.connections.attack_per_million == 0 || has_lasting_problem()) return {};
+  // Subscribers are disconnected 2 s after a member has failed.
+  if (now_us_ < last_unhealthy_us_ + recovery_time_us(scenario_))
+    return {Property::kHealthAccurate, "a member has just failed"};
+  inspection_.start(serving_machines());
+  inspection_.poll();
+  return {Property::kResponseWithinDeadline, inspection_.is_running() ? "an inspection runs" : ""};
 }
 
 void World::advance_phase() {
@@ -969,7 +982,7 @@ void World::advance_phase() {
     }
     case Phase::kAudit:
       // A single node cannot recover from corruption.
-      if (are_clients_done()) {
+      if (are_clients_done() && !has_silent_connection()) {
         const bool is_lost = faults_->was_corrupt_since(now_us_) ||
                              (fault_history_.has_damaged_record && serving_machines().size() == 1);
         return enter_phase(is_lost ? Phase::kDone : Phase::kProbe);
@@ -978,7 +991,7 @@ void World::advance_phase() {
       reason = "clients are waiting for responses";
       break;
     case Phase::kProbe:
-      limit_us = max_settle_us_;
+      limit_us = inspection_.is_running() ? UINT64_MAX : max_settle_us_;  // it has its own timeouts
       std::tie(property, reason) = advance_probe();
       if (reason.empty()) return enter_phase(Phase::kDone);
       break;
@@ -995,15 +1008,18 @@ void World::advance_phase() {
 
 // Reports to the oracles whether, since the last check, all nodes were up and reachable and the
 // membership was stable.
+// Only the timeout of its pings ends a connection that has become silent.
+bool World::has_silent_connection() const {
+  const uint64_t silence_us = 1'500 * node(0).process_options().peers.receive_timeout_ms;
+  return tcp_.last_silenced_us() != 0 && now_us_ < tcp_.last_silenced_us() + silence_us;
+}
+
 void World::track_quiescence() {
   if (is_single_node()) return oracles_->on_tick(step(), now_us_, true);
   for (const uint32_t machine : sim_operator_->machines_in_service()) {
     if (!machines_[machine].node->is_up()) last_unhealthy_us_ = now_us_;
   }
-  // Only the timeout of its pings ends a connection that has become silent.
-  const uint64_t silence_us = 1'500 * node(0).process_options().peers.receive_timeout_ms;
-  if (now_us_ <= permanent_faults_.disks_drained_us() ||
-      (tcp_.last_silenced_us() != 0 && now_us_ < tcp_.last_silenced_us() + silence_us))
+  if (now_us_ <= permanent_faults_.disks_drained_us() || has_silent_connection())
     last_unhealthy_us_ = now_us_;
   if (!is_settled()) last_unsettled_us_ = now_us_;
   if (std::ranges::any_of(machines_,

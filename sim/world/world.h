@@ -257,6 +257,7 @@ class World : public ClientHost,
   /// Returns the first property that a quiescent cluster does not satisfy yet, and the reason. The
   /// reason is empty if it satisfies all of them.
   std::pair<Property, std::string> check_settled_cluster();
+  bool has_silent_connection() const;
   void track_quiescence();
   void check_single_cluster();
   bool are_clients_done() const;
@@ -297,7 +298,15 @@ class World : public ClientHost,
   void probe_readiness(uint32_t index, bool limits_lag);
   void check_lagging_node(uint32_t index, uint64_t sent_us);
   void check_readiness(const Call& call, const ClientReply& reply, uint64_t sent_at_us);
+  void check_shutdown_delay(uint32_t index);
   bool is_restart_safe() const;
+  bool is_down_since(uint32_t index, uint64_t since_us) const {
+    return !node(index).is_up() && machines_[index].last_crash_us < since_us;
+  }
+  // Names a problem that has existed since `since_us`, and that the health report `body` omits.
+  std::string find_omitted_problem(uint32_t asked, const Configuration& configuration,
+                                   uint64_t since_us, const std::string& body) const;
+  void request_leave_plan(uint32_t asked, uint32_t failed);
   std::optional<PlacementId> find_missing_write(uint32_t source, uint32_t target,
                                                 uint64_t time_us) const;
   // `configuration` is that of the node when the request was sent.

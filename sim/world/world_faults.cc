@@ -311,7 +311,10 @@ void World::watch_damage(uint32_t victim, PlacementId placement, Family family,
   const auto live_dots = [&](const SimRecord* record) {
     crdt::Entry entry;
     std::vector<crdt::Dot> dots;
-    if (!record || !decode_entry(key, record->value, &entry).ok()) return dots;
+    // A counter that was reset may be dropped at any time.
+    if (!record || !decode_entry(key, record->value, &entry).ok() ||
+        entry.baseline.reset_hlc != Hlc{})
+      return dots;
     for (const crdt::LiveDot& live : entry.live) {
       if (!live.payload.is_tombstone && live.payload.expires_at_ms == 0) dots.push_back(live.dot);
     }
@@ -325,8 +328,9 @@ void World::watch_damage(uint32_t victim, PlacementId placement, Family family,
         live_dots(copy).empty() || live_dots(copy) == live_dots(own) ||
         stored_clocks(node(witness).disk())[placement] != clock)
       continue;
-    return damaged_records_.push_back(
-        {victim, witness, placement, family, key, own ? own->value : "", copy->value, now_us_});
+    return damaged_records_.push_back({victim, witness, placement, family, key,
+                                       own ? own->value : "", copy->value, now_us_,
+                                       clock_bounds().high_ms});
   }
 }
 

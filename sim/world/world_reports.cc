@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "core/tool/jobs.h"
 #include "sim/machine/replica_reader.h"
@@ -28,6 +29,8 @@ constexpr uint64_t kUnreportedLagUs = 2'000'000;
 constexpr uint64_t kStoredLagPrecisionUs = 5'000'000;
 
 constexpr uint64_t kSlowDiskUs = 1'500'000;
+constexpr uint64_t kStalledDiskUs = 5'500'000;
+constexpr uint64_t kRegularProbesUs = 30'000'000;
 constexpr uint64_t kDrainNoticeUs = 100'000;
 
 bool has_corrupt_vnodes(const SimNode& node) {
@@ -45,7 +48,8 @@ void World::poll_reports() {
   http_.collect();
   poll_scrubs();
   if (phase_ == Phase::kSettle && faults_->last_fault_end_us() != 0) return poll_members();
-  if (phase_ != Phase::kLoad && phase_ != Phase::kPermanentFaults && phase_ != Phase::kProbe)
+  if ((phase_ != Phase::kLoad && phase_ != Phase::kPermanentFaults && phase_ != Phase::kProbe) ||
+      inspection_.is_running())
     return;
   const ChoiceStream choices = chooser_.stream(StreamKind::kMonitor);
   const std::vector<uint32_t> machines = machines_in_service();
@@ -64,6 +68,8 @@ void World::poll_reports() {
     };
     track(node(index).disk().is_full(), machines_[index].full_since_us);
     track(has_corrupt_vnodes(node(index)), machines_[index].corrupt_since_us);
+    track(uint64_t(std::abs(node(index).time().error_ms())) > 2 * scenario_.node.max_clock_drift_ms,
+          machines_[index].wrong_clock_since_us);
     if (!is_final && (machines_[index].ready_us == 0 || node(index).is_stopping() ||
                       choices.chance(Decision::kInjectFault, kPollPerMillion)))
       probe_readiness(index, scenario_.workload.sites > 1 && machines_[index].ready_us != 0);
@@ -117,12 +123,35 @@ void World::probe_readiness(uint32_t index, bool limits_lag) {
                                 (result.status == 200 ? " is ready" : " is not ready"));
               machines_[index].ready_us = result.status == 200 ? sent_us : 0;
               findings_.record_check(Property::kReadyServes, was_stopping);
-              if (result.status != 200 || (!was_stopping && (was_serving || is_serving()))) return;
-              findings_.record_violation(
-                  Property::kReadyServes,
-                  machine_name(index) + " is ready while it " +
-                      (was_stopping ? "shuts down" : "rejects all requests"));
+              if (result.status != 200) return;
+              std::deque<uint64_t>& probes_us = machines_[index].probes_us;
+              if (!node(index).is_stopping()) probes_us.push_back(sent_us);
+              if (probes_us.size() > 3) probes_us.pop_front();
+              const char* const problem =
+                  was_stopping ? "shuts down"
+                  : node(index).disk().backlog().age_us > now_us_ - sent_us + kStalledDiskUs
+                      ? "has a stalled disk"
+                  : !was_serving && !is_serving() ? "rejects all requests"
+                                                  : nullptr;
+              if (problem)
+                findings_.record_violation(Property::kReadyServes,
+                                           machine_name(index) + " is ready while it " + problem);
             });
+}
+
+// A node that a load balancer probes regularly keeps its homes for the delay.
+void World::check_shutdown_delay(uint32_t index) {
+  const Machine& machine = machines_[index];
+  const Shard& shard = node(index).shards()[0];
+  if (machine.probes_us.size() < 3 || machine.probes_us[0] + kRegularProbesUs < now_us_ ||
+      now_us_ >= machine.stopping_since_us + 900 * scenario_.connections.shutdown_delay_ms ||
+      !shard.configuration()->has_other_members(shard.node()) ||
+      last_unsettled_us_ >= minus_or_zero(machine.stopping_since_us, kProgressEveryUs) ||
+      std::max(node(index).paused_until_us(), node(index).last_overloaded_us()) >=
+          machine.stopping_since_us)
+    return;
+  findings_.record_violation(Property::kReadyServes,
+                             machine_name(index) + " stops before its load balancer can notice");
 }
 
 // With three or more sites, a node may be unready only if it is behind two of them.
@@ -204,13 +233,16 @@ void World::check_health(uint32_t asked, uint64_t sent_us, const Configuration& 
     if (link["site"] == node(asked).options().site)
       check_site_lag(asked, link["from_site"], sent_us, link["lag_ms"]);
   }
-  if (!health["safe_to_restart"]) {
-    restart_obstacle_ = health["problems"][0]["message"];
-    return;
-  }
+  if (!health["safe_to_restart"]) restart_obstacle_ = health["problems"][0]["message"];
   if (configuration.epoch != node(asked).shards()[0].configuration()->epoch ||
-      !owed().has_unique_members)
+      !owed().has_unique_members || health["has_left"])
     return;
+  if (const std::string problem = find_omitted_problem(asked, configuration, sent_us, body);
+      !problem.empty()) {
+    findings_.record_violation(Property::kHealthAccurate,
+                               absl::StrCat("the health check of n", asked, " omits ", problem));
+  }
+  if (!health["safe_to_restart"]) return;
   findings_.record_check(Property::kHealthAccurate, !is_single_node());
   if (const std::string reason = why_restart_unsafe(asked, configuration, sent_us);
       !reason.empty()) {
@@ -221,6 +253,59 @@ void World::check_health(uint32_t asked, uint64_t sent_us, const Configuration& 
   if (sent_us < safe_us_) return;
   safe_us_ = sent_us;
   safe_reported_us_ = now_us_;
+}
+
+std::string World::find_omitted_problem(uint32_t asked, const Configuration& configuration,
+                                        uint64_t since_us, const std::string& body) const {
+  const auto health = nlohmann::json::parse(body);
+  const auto is_running = [&](NodeNumber number) {
+    const auto index = parse_node_name(configuration.member(number)->node_id, node_count());
+    return sim_operator_->has_clone() || !is_down_since(*index, since_us);
+  };
+  const SiteId site = configuration.site_of(node(asked).shards()[0].node());
+  for (uint16_t p = 0; p < configuration.partitions.size(); ++p) {
+    ptrdiff_t running = 0;
+    for (const SitePartition& each : configuration.partitions[p].sites)
+      running += std::ranges::count_if(each.owners, is_running);
+    if (health["available_replicas"][p] > running) return "a failed replica";
+    for (const auto& [id, bucket] : configuration.buckets) {
+      const auto owners = configuration.owners({bucket.config.replication_n, p}, site);
+      const auto quorum = std::max(bucket.config.write_quorum, bucket.config.read_quorum);
+      if (health["status"] != "critical" && owners.size() >= quorum &&
+          std::ranges::count_if(owners, is_running) < quorum)
+        return "a lost quorum of " + bucket.config.name;
+    }
+  }
+  // With a failure, the node may not know the member's clock.
+  const uint64_t noticed_us =
+      minus_or_zero(since_us, 1'000'000 + 8 * scenario_.node.heartbeat_us());
+  const std::vector<uint32_t> machines = machines_in_service();
+  const auto wrong_clocks = std::ranges::count_if(
+      machines, [&](uint32_t index) { return machines_[index].wrong_clock_since_us < noticed_us; });
+  const bool has_correct_clock = std::ranges::any_of(
+      machines, [&](uint32_t index) { return machines_[index].wrong_clock_us < noticed_us; });
+  return wrong_clocks != 0 && has_correct_clock && health["checks"]["clocks"] == "ok" &&
+                 health["safe_to_restart"] && last_unsettled_us_ < noticed_us &&
+                 std::max(last_unhealthy_us_, false_suspicion_us_) < noticed_us
+             ? "a wrong clock"
+             : "";
+}
+
+void World::request_leave_plan(uint32_t asked, uint32_t failed) {
+  const nlohmann::json request = {{"change", "leave"}, {"node_id", machine_name(asked)}};
+  const auto check = [this, asked, failed, sent_us = now_us_,
+                      configuration =
+                          node(asked).shards()[0].configuration()](const HttpResult& result) {
+    if (result.status != 200 || !is_down_since(failed, sent_us) ||
+        configuration != node(asked).shards()[0].configuration() ||
+        absl::StrContains(nlohmann::json::parse(result.body)["obstacles"].dump(),
+                          machine_name(failed)))
+      return;
+    findings_.record_violation(
+        Property::kAdminResponseValid,
+        absl::StrCat("the plan of a leave ignores the failure of n", failed));
+  };
+  http_.send(machine(asked), "POST", "/admin/plan", request.dump(), check);
 }
 
 // A member that has long been down is not connected. All are soon after the last fault, however
@@ -239,9 +324,11 @@ void World::check_members(uint32_t asked, uint64_t sent_us, const std::string& b
     const auto index = parse_node_name(member["node_id"], node_count());
     if (!index || sim_operator_->has_clone() || node(asked).paused_until_us() > since_us) continue;
     const bool is_healthy = member["connected"] && member["status"] == "up";
-    if (!node(*index).is_up() && machines_[*index].last_crash_us < since_us) {
+    if (is_down_since(*index, since_us)) {
       // Another machine may have taken the address, which only a heartbeat timeout reveals.
-      if (!member["connected"] || machines_[asked].last_boot_us > since_us) continue;
+      if (machines_[asked].last_boot_us > since_us) continue;
+      if (last_membership_change_us_ < since_us) request_leave_plan(asked, *index);
+      if (!member["connected"]) continue;
     } else if (phase_ == Phase::kProbe) {
       if (is_healthy || has_lasting_problem()) continue;
     } else if (member["connected"] || member["status"] != "up" || !is_calm ||
@@ -268,8 +355,7 @@ std::string World::why_restart_unsafe(uint32_t asked, const Configuration& confi
   }
   for (const uint32_t index : members) {
     const Machine& machine = machines_[index];
-    if (!node(index).is_up() && machine.last_crash_us < since_us)
-      return machine_name(index) + " is down";
+    if (is_down_since(index, since_us)) return machine_name(index) + " is down";
     if (const char* problem = find_problem(index, since_us)) return machine_name(index) + problem;
     if (index != asked && node(index).is_stopping() &&
         machine.stopping_since_us + kDrainNoticeUs < since_us)
@@ -380,11 +466,16 @@ void World::start_scrub_command(const DamagedRecord& damage) {
                                  command))
       return;
     findings_.record_check(Property::kScrubAccurate, true);
-    // The record may have been repaired, and then damaged in the same way.
+    // The record may have been repaired, and then damaged in the same way or deleted.
+    const auto is_same = [&](const DamagedRecord& other) {
+      return other.key == damage.key && other.time_us == damage.time_us;
+    };
     const auto is_repetition = [&](const DamagedRecord& other) {
       return other.key == damage.key && other.time_us > damage.time_us;
     };
-    if (!is_still_damaged(damage) || std::ranges::any_of(damaged_records_, is_repetition)) return;
+    if (!is_still_damaged(damage) || std::ranges::none_of(damaged_records_, is_same) ||
+        std::ranges::any_of(damaged_records_, is_repetition))
+      return;
     findings_.record_violation(
         Property::kScrubAccurate,
         absl::StrCat("a scrub on n", damage.machine, " succeeds, but its record ",
@@ -404,17 +495,15 @@ bool World::is_still_damaged(const DamagedRecord& damage) const {
 
 void World::check_scrub_status(uint32_t index, uint64_t sent_us, const std::string& body) {
   const auto status = nlohmann::json::parse(body);
-  for (DamagedRecord& damage : damaged_records_) {
+  for (const DamagedRecord& damage : damaged_records_) {
     if (damage.machine != index || sent_us <= damage.time_us || !is_still_damaged(damage)) continue;
     for (const auto& report : status["partitions"]) {
       if (report["partition"] != damage.placement.partition ||
           report["replication_n"] != damage.placement.n)
         continue;
-      const uint64_t verified_ms =
-          report["verified_ms"].is_null() ? 0 : report["verified_ms"].get<uint64_t>();
-      if (!damage.verified_ms && !report["running"]) damage.verified_ms = verified_ms;
-      findings_.record_check(Property::kScrubAccurate, damage.verified_ms.has_value());
-      if (verified_ms <= damage.verified_ms.value_or(UINT64_MAX)) continue;
+      findings_.record_check(Property::kScrubAccurate, true);
+      if (report["verified_ms"].is_null() || report["verified_ms"] <= damage.latest_clock_ms)
+        continue;
       findings_.record_violation(
           Property::kScrubAccurate,
           absl::StrCat("n", index, " has verified partition ", damage.placement.partition,

@@ -37,6 +37,7 @@
 #include "sim/world/fault_budget.h"
 #include "sim/world/fault_injector.h"
 #include "sim/world/hostile_clients.h"
+#include "sim/world/inspection.h"
 #include "sim/world/open_loop_load.h"
 #include "sim/world/permanent_fault_injector.h"
 #include "sim/world/redis_load.h"
@@ -69,6 +70,9 @@ struct WorldState {
     uint64_t stopping_since_us = 0;
     uint64_t full_since_us = UINT64_MAX;  // since when each check has found its disk full
     uint64_t corrupt_since_us = UINT64_MAX;
+    uint64_t wrong_clock_since_us = UINT64_MAX;  // by more than twice the permitted drift
+    std::deque<uint64_t> probes_us;  // the last three successful readiness probes of its process
+    bool has_failed_handover = false;
     uint64_t ready_us = 0;  // when its process last reported that it is ready; 0: it is not
     std::map<uint64_t, std::map<PlacementId, crdt::VnodeClock>> progress;  // its disk, by time
     bool has_handed_over = false;                                          // during its shutdown
@@ -89,7 +93,7 @@ struct WorldState {
     std::string value;  // empty if it is lost
     std::string witness_value;
     uint64_t time_us = 0;
-    std::optional<uint64_t> verified_ms = {};  // as first reported while no scrub was running
+    uint64_t latest_clock_ms = 0;  // a scrub that began by this time may have missed the damage
   };
 
   // `scenario` must outlive the state.
@@ -127,6 +131,7 @@ struct WorldState {
   HttpClients http_{findings_};
   SimTool scrub_tool_{trace_, now_us_};
   HostileClients hostile_clients_{scenario_.connections, users_, findings_};
+  Inspection inspection_{users_, chooser_, findings_, trace_, now_us_};
   bool obeys_health_ = false;  // the operator restarts a node only if the health check allows it
   // When the latest health check that allowed a restart was sent, and when it returned.
   uint64_t safe_us_ = 0;
