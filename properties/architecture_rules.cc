@@ -171,16 +171,10 @@ std::vector<std::string> forbidden_directories(const SourceFile& file) {
   return {};
 }
 
-// The code that stores, replicates and transmits keys uses data types through DataType. The
-// exceptions are the encodings of Redis keys and summaries, and two files that load Redis keys.
+// The code that stores, replicates and routes keys uses data types only through DataType.
 bool bypasses_data_type(const SourceFile& file, const std::string& included) {
-  const bool is_generic = is_under(file, "core/vnode") || is_under(file, "core/coordinator") ||
-                          is_under(file, "core/wire");
-  if (!is_generic || is_test(file) || contains(file.path, "/testing/")) return false;
-  if (!included.starts_with("core/types/redis/")) return false;
-  return !included.ends_with("/key_layout.h") && !included.ends_with("/summary.h") &&
-         !file.path.starts_with("core/vnode/common/redis_loader.") &&
-         file.path != "core/coordinator/redis_reader.cc";
+  return (is_under(file, "core/vnode") || is_under(file, "core/coordinator")) && !is_test(file) &&
+         !contains(file.path, "/testing/") && included.starts_with("core/types/redis");
 }
 
 }  // namespace

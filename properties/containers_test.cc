@@ -212,6 +212,7 @@ TEST_CASE("the key cache returns a key's current state or misses, and stays with
         case 0: {  // a cache miss loads the whole state
           auto state = std::make_shared<KeyState>();
           for (const auto& [subkey, e] : model[key]) state->set(subkey, e);
+          state->has_all_members = true;
           cache.put(hash, 1, name, state);
           break;
         }
@@ -230,7 +231,7 @@ TEST_CASE("the key cache returns a key's current state or misses, and stays with
           if (below(8) == 0) cache.erase(hash);
           break;
         default:
-          if (auto state = cache.find(hash, 1, name)) {
+          if (auto state = cache.find(hash, 1, name); state && state->has_all_members) {
             ++hits;
             RC_ASSERT(same(*state, model[key]));
             returned.emplace_back(std::move(state), model[key]);

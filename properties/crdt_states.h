@@ -23,7 +23,6 @@
 //
 // RapidCheck tests the laws on random values (properties/property.h). vordb-proofs compiles the
 // same header and proves them for all values (properties/proofs).
-// Labels such as D10 refer to rules in docs/internals/replication.md, and R4 to redis.md.
 #pragma once
 
 #include <algorithm>

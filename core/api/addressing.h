@@ -1,6 +1,5 @@
 // Addressing information for messages between nodes: the member that a message is intended for, and
 // the process that sent it (C24, C27).
-// Labels such as C24 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

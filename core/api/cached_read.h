@@ -21,8 +21,9 @@ struct CachedRead {
   uint64_t key_hash = 0;  // ring_hash(bucket, key)
   std::string_view key;
   uint64_t now_ms = 0;  // for keys with a TTL: the vnode advances its HLC to at least this time
-  bool wants_context = true;  // whether to fill in CachedKey::context
-  bool needs_home = false;    // the vnode must be the ready home of the placement (H2)
+  bool wants_context = true;   // whether to fill in CachedKey::context
+  bool needs_members = false;  // the key's header is not enough
+  bool needs_home = false;     // the vnode must be the ready home of the placement (H2)
 };
 
 // The fields are as in KeyReadReply. `state` is valid until the next call to the vnode.

@@ -14,6 +14,7 @@
 #include "core/base/fields.h"
 #include "core/base/fingerprint.h"
 #include "core/base/ids.h"
+#include "core/base/parse_memo.h"
 
 namespace vordb {
 
@@ -74,10 +75,11 @@ struct ClientRequest {
   std::optional<std::string> after;  // `next` of the previous page; nullopt: first page
   // For create_bucket. A replication_n or quorum of 0 selects the node's default.
   BucketConfig config;
+  ParseMemo parsed = {};  // of the commands in `value`
   VORDB_FIELDS(ClientRequest, client, connection, user, operation, is_generic_get, all_replicas,
                is_resp3, returns_data, runs_script, is_read_only, allows_stale, replaces_bucket,
                bucket, key, value, elements, amount, context, request_token, expires_at_ms, w, r,
-               limit, after, config)
+               limit, after, config, parsed)
 };
 
 // The effect of a request, as far as it is known.

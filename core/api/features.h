@@ -2,7 +2,6 @@
 // VorDB lacks. A configuration log entry enables a feature once every member that is not leaving
 // supports it (C29). Until then, nothing that requires it is sent or stored. Features are never
 // disabled (docs/operations/upgrade.md).
-// Labels such as C29 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <string>

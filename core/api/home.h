@@ -1,7 +1,6 @@
 // The types that describe home replicas. The home of a placement (a partition at one replication
 // factor) is the owner that executes its Redis commands, and so puts them in one order. A command
 // that is executed without that guarantee is a *fallback*.
-// Labels such as H1 refer to rules in docs/internals/homes.md.
 #pragma once
 
 #include <cstdint>

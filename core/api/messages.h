@@ -27,6 +27,7 @@
 #include "core/base/box.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
+#include "core/base/parse_memo.h"
 #include "core/crdt/dot.h"
 #include "core/crdt/hlc.h"
 #include "core/crdt/version_vector.h"
@@ -38,6 +39,15 @@ struct Configuration;
 struct KeyState;
 struct CausalToken;
 
+// The quorums that a vnode obtains itself for a program or listing that it executes alone (H7).
+struct OwnerQuorums {
+  uint8_t read = 0;        // it first gets the writes of this many owners; 0: none
+  uint8_t write = 0;       // it replies once this many owners have what the reply shows; 0: at once
+  bool wants_all = false;  // it also waits for the writes of the other reachable owners
+  bool is_covered = false;  // set by the vnode once it has the writes of the read quorum
+  VORDB_FIELDS(OwnerQuorums, read, write, wants_all, is_covered)
+};
+
 // Coordinator -> vnode: mutate one key. The vnode replies once the mutation is durable, and sends
 // the changed entries to the other owners, which acknowledge directly to the coordinator (KeyAck).
 struct KeyMutation {
@@ -47,9 +57,6 @@ struct KeyMutation {
   uint64_t partition_version = 0;
   bool wants_acks = false;  // the other owners must send a KeyAck
   bool is_resp3 = false;    // see ClientRequest
-  // Whether `member_digest` covers all set elements or hash fields of the Redis key. Otherwise it
-  // covers only those that the commands name.
-  bool digest_covers_all_members = false;
   // Whether the mutation must supersede what clients have seen through the coordinator's node
   // (D19). It then passes through that node's shard for the key, which sets `min_hlc`.
   bool uses_node_context = false;
@@ -66,23 +73,20 @@ struct KeyMutation {
   std::vector<std::string> elements;
   uint64_t amount = 0;
   uint64_t now_ms = 0;  // for keys with a TTL: the vnode advances its HLC to at least this time
-  // The updates that the client has seen, or null. For a Redis write that follows a quorum read,
-  // the updates that the replicas in that quorum have seen.
+  // The updates that the client has seen, or null.
   std::shared_ptr<const CausalToken> causal_context;
   std::string request_token;  // idempotency key, or empty
   // The mutation is rejected unless it is applied within this time after arrival. 0: no limit.
   uint32_t timeout_ms = 0;
-  uint64_t expires_at_ms = 0;  // see ClientRequest
-  // For a Redis write that follows a quorum read: redis::member_digest() of the read's result. The
-  // vnode compares it with its own data to detect that it is behind the quorum (C16).
-  uint64_t member_digest = 0;
+  uint64_t expires_at_ms = 0;                       // see ClientRequest
   Hlc min_hlc;                                      // the mutation gets a higher timestamp
   std::shared_ptr<const CausalToken> node_context;  // null: no writes
+  OwnerQuorums quorums = {};
+  ParseMemo parsed = {};  // of a program in `value`
   VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, is_resp3,
-               digest_covers_all_members, uses_node_context, checks_node_context, has_read_first,
-               home_role, placement, bucket, key_hash, operation, key, value, elements, amount,
-               now_ms, causal_context, request_token, timeout_ms, expires_at_ms, member_digest,
-               min_hlc, node_context)
+               uses_node_context, checks_node_context, has_read_first, home_role, placement, bucket,
+               key_hash, operation, key, value, elements, amount, now_ms, causal_context,
+               request_token, timeout_ms, expires_at_ms, min_hlc, node_context, quorums, parsed)
 };
 
 // Vnode -> coordinator: the result of a KeyMutation.
@@ -102,31 +106,15 @@ struct KeyMutationReply {
   std::string result;  // for a Redis write: the RESP-encoded replies to its commands
   // Not a result: the mutation needs further steps, and the coordinator should keep waiting.
   bool is_in_progress = false;
-  // For a Redis no-op that follows a quorum read: the entries on which the result depends although
-  // that read did not return them (H7).
-  std::vector<std::string> unconfirmed_subkeys = {};
   // With `needs_read` or a HomeRole, a vnode returns a rejected mutation to a coordinator on its
   // own node, which may have kept no copy.
   Box<KeyMutation> mutation;
   VORDB_FIELDS(KeyMutationReply, op, error, timestamp_ms, context, node, dot, has_version_changed,
-               needs_read, result, is_in_progress, unconfirmed_subkeys, mutation)
+               needs_read, result, is_in_progress, mutation)
 };
 
-// Selects the set elements or hash fields ("members") of a Redis key that a vnode loads with a
-// range scan. The subkey at which the scan starts determines the type, set or hash. kDeletion and
-// kPurge are never sent between nodes.
-enum class MemberScan : uint8_t {
-  kNone,
-  kPage,      // consecutive members of one type, including expired ones (SMEMBERS, HSCAN)
-  kSample,    // visible members of one type, wrapping around at the end (SRANDMEMBER, SPOP)
-  kAllTypes,  // like kPage, but covers both set elements and hash fields
-  kDeletion,  // the members for one step of DEL, whether or not they are visible
-  kPurge,     // like kDeletion, for garbage collection; skipped if there is nothing to collect
-};
-
-// Coordinator -> vnode: read one key, or a page of a set. For a Redis key, `subkeys`, `scan`,
-// `after` and `limit` encode a Selection, and a "whole key" read returns only the key's
-// header: all entries except those of set elements and hash fields.
+// Coordinator -> vnode: return the entries of one key or of a page of a set, or run a program that
+// reads the key.
 struct KeyRead {
   OpId op = 0;
   NodeNumber from = 0;  // as in KeyMutation
@@ -137,19 +125,26 @@ struct KeyRead {
   uint64_t key_hash = 0;
   std::string key;
   std::vector<std::string> subkeys;  // the entries to read, sorted; empty: all
-  std::optional<std::string> after;  // read set elements after this one
-  uint32_t limit = 0;                // maximum number of entries; 0: all
-  uint64_t now_ms = 0;               // as in KeyMutation
+  std::optional<std::string> after;  // ClientReply::next of the previous page
+  uint32_t limit = 0;   // maximum number of entries; 0: all. For a program, those that it selects.
+  uint64_t now_ms = 0;  // as in KeyMutation
   // Only this replica is read, so it must reject the read if its data is incomplete.
   bool single_replica = false;
-  MemberScan scan = MemberScan::kNone;
   std::shared_ptr<const CausalToken> causal_context;
   uint64_t max_bytes = 0;  // if the result is larger, only its size is returned; 0: no limit
   HomeRole home_role = HomeRole::kNone;
+  Operation operation = Operation::kGet;
+  std::string program = {};  // empty unless the bucket's type runs programs
+  bool is_resp3 = false;     // see ClientRequest
+  OwnerQuorums quorums = {};
+  std::vector<NodeNumber> missing_owners = {};  // set by the vnode, for its reply
+  ParseMemo parsed = {};                        // of `program`
+
+  // For a program, the "whole key" is only its header.
   bool is_whole_key() const { return subkeys.empty() && limit == 0 && !after; }
   VORDB_FIELDS(KeyRead, op, from, shard, partition_version, placement, bucket, key_hash, key,
-               subkeys, after, limit, now_ms, single_replica, scan, causal_context, max_bytes,
-               home_role)
+               subkeys, after, limit, now_ms, single_replica, causal_context, max_bytes, home_role,
+               operation, program, is_resp3, quorums, missing_owners, parsed)
 };
 
 // Vnode -> coordinator: the result of a KeyRead.
@@ -169,8 +164,13 @@ struct KeyReadReply {
   bool has_version_changed = false;  // the partition version differs: ignore this reply (C14)
   bool is_stale = false;             // the replica is still fetching missed writes (D18)
   uint64_t required_bytes = 0;       // the size of a result that exceeded max_bytes; otherwise 0
+
+  // ---- for a program, instead of `state`
+  std::string result = {};
+  std::string next = {};                        // see ClientReply; empty: last page
+  std::vector<NodeNumber> missing_owners = {};  // with OwnerQuorums::wants_all
   VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base,
-               has_version_changed, is_stale, required_bytes)
+               has_version_changed, is_stale, required_bytes, result, next, missing_owners)
 };
 
 // Coordinator -> vnode: list one page of a bucket's keys in this partition, in storage order.
@@ -186,8 +186,9 @@ struct KeyList {
   uint64_t now_ms = 0;  // the time at which expiry is evaluated
   HomeRole home_role = HomeRole::kNone;
   uint64_t partition_version = 0;  // checked only for a fallback
+  OwnerQuorums quorums = {};
   VORDB_FIELDS(KeyList, op, from, shard, placement, bucket, after, limit, now_ms, home_role,
-               partition_version)
+               partition_version, quorums)
 };
 
 struct KeyListReply {
@@ -247,7 +248,15 @@ struct HomeProbe {
   PlacementId placement;
   uint64_t id = 0;  // echoed in the response
   uint64_t home_epoch = 0;
-  VORDB_FIELDS(HomeProbe, from, placement, id, home_epoch)
+
+  // ---- for a round of the quorum gate (H7) instead
+  bool is_for_quorum = false;
+  uint64_t partition_version = 0;  // the receiver responds only under this one
+  bool wants_clock = false;        // it responds at once, even if it cannot confirm yet
+  crdt::VnodeClock clock = {};     // it confirms once it durably has these dots,
+  uint64_t required_ms = 0;        // and its HLC cannot return to before this time
+  VORDB_FIELDS(HomeProbe, from, placement, id, home_epoch, is_for_quorum, partition_version,
+               wants_clock, clock, required_ms)
 };
 
 struct HomeStatus {
@@ -258,7 +267,10 @@ struct HomeStatus {
   Hlc hlc = {};                 // the highest timestamp that the sender has used
   // Set if the sender is the home, and needs nothing more from the receiver: its home epoch.
   std::optional<uint64_t> ready_epoch = {};
-  VORDB_FIELDS(HomeStatus, from, placement, id, clock, hlc, ready_epoch)
+  bool is_for_quorum = false;  // `clock` then has only the durable dots of the sender's site
+  bool is_confirmed = false;   // see HomeProbe
+  VORDB_FIELDS(HomeStatus, from, placement, id, clock, hlc, ready_epoch, is_for_quorum,
+               is_confirmed)
 };
 
 // Coordinator -> shard 0 of another member: a Redis command that concerns no key

@@ -1,5 +1,4 @@
 // The configuration options of one node.
-// Labels such as C28 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <algorithm>

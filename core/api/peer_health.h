@@ -1,5 +1,4 @@
 // The failure detector's view of the other members (C34). It affects routing, never safety.
-// Labels such as C34 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <algorithm>

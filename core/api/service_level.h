@@ -1,6 +1,5 @@
 // The service level of a node determines which requests it accepts from clients and peers. The
 // membership actor sets it for all shards.
-// Labels such as C24 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -71,7 +71,7 @@ void describe(const T& value, size_t max_bytes, std::string& out) {
     const std::string_view text = value;
     absl::StrAppend(&out, "\"", absl::CHexEscape({text.data(), std::min(text.size(), max_bytes)}),
                     "\"");
-  } else if constexpr (std::is_same_v<T, std::monostate>) {
+  } else if constexpr (std::is_same_v<T, std::monostate> || requires { T::kIsScratch; }) {
     out += "nothing";
   } else if constexpr (fields::Message<T>) {
     absl::StrAppend(&out, "{", value.ShortDebugString(), "}");

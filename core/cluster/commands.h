@@ -5,7 +5,6 @@
 // safe only if the operator knows which members are running. The failure detector's view may be
 // seconds old, so each of them waits until every other member has either sent a new message or
 // become unresponsive.
-// Labels such as C36 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "core/types/redis_type.h"
-
 namespace vordb::coordinator {
 
 namespace {
@@ -23,6 +21,17 @@ RequestState Component::make_pending(const AdmittedRequest& request) const {
   pending.operation = request.operation;
   pending.timer.last_event_us = turn.env.clock.monotonic_us();
   pending.deadline_us = pending.timer.last_event_us + timeout_us(request.operation, turn);
+  return pending;
+}
+
+RequestState Component::make_key_state(const AdmittedRequest& request, const Bucket& bucket,
+                                       PlacementId placement) const {
+  RequestState pending = make_pending(request);
+  pending.type = bucket.config.type;
+  pending.is_uncontended = shared.concurrency.is_uncontended(shared.requests.size());
+  pending.placement = placement;
+  if ((mutates(request.operation) ? request.w : request.r) == 0) pending.quorum_bucket = bucket.id;
+  pending.partition_version = turn.configuration.partition(placement).partition_version;
   return pending;
 }
 
@@ -50,8 +59,6 @@ void Component::wait_for_bytes(OpId op, uint64_t bytes) {
 
 void Component::finish(OpId op, ClientReply&& reply) {
   RequestState pending = shared.requests.take(op);
-  if (pending.operation == Operation::kRedisWrite)
-    types::redis_take_caught_errors(reply.value, reply.items);
   pending.timer.record_event(is_waiting_locally(pending, turn), turn);
   reply.timing = pending.timer.timing;
   if (pending.transfer_bytes != 0) shared.transfers.record_completion(op, pending, turn);
@@ -63,7 +70,8 @@ void Component::finish(OpId op, ClientReply&& reply) {
 
 void Component::fail(OpId op, ClientError error) {
   const RequestState& pending = state_of(op);
-  if (pending.quorum && (pending.quorum->was_resent || pending.quorum->is_applied()))
+  if (pending.quorum && pending.quorum->write &&
+      (pending.quorum->write->was_resent || pending.quorum->is_applied()))
     error.outcome = Outcome::kUnknown;
   finish(op, ClientReply::from_error(std::move(error)));
 }

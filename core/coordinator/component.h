@@ -33,6 +33,10 @@ struct SharedState {
                broadcaster, read_repairs)
 };
 
+inline bool can_expire(const Bucket& bucket) {
+  return bucket.config.ttl_seconds != 0 || types::data_type(bucket).layout().runs_programs;
+}
+
 struct Component {
   SharedState& shared;
   Turn& turn;  // this turn's environment, configuration and options
@@ -40,6 +44,8 @@ struct Component {
   // ---- for a request that has no operation ID yet
   // Returns the initial state of the request, whose timeout begins now.
   RequestState make_pending(const AdmittedRequest& request) const;
+  RequestState make_key_state(const AdmittedRequest& request, const Bucket& bucket,
+                              PlacementId placement) const;
   void respond(const AdmittedRequest& request, ClientReply&& reply);
   void reject(const AdmittedRequest& request, ClientError error);
 

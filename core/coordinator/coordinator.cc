@@ -179,9 +179,10 @@ void Coordinator::check_invariants(const Turn& turn) const {
     VORDB_ASSERT(!quorum.is_applied() || quorum.stage == Stage::kCollecting ||
                      quorum.stage == Stage::kWritingBack,
                  "an applied mutation must only be replicated (C13)");
-    VORDB_ASSERT(quorum.stage != Stage::kReadingQuorum ||
-                     size_t(std::popcount(quorum.responders)) == quorum.responses.size(),
-                 "each counted owner must have one response (C14)");
+    VORDB_ASSERT(
+        quorum.stage != Stage::kReadingQuorum ||
+            size_t(std::popcount(quorum.reads.responders)) == quorum.reads.responses.size(),
+        "each counted owner must have one response (C14)");
   });
   VORDB_ASSERT(exempt == shared_.concurrency.exempt_count(),
                "the concurrency limit must count every request (I8)");

@@ -8,12 +8,11 @@
 // bytes in flight.
 //
 //   validation.h       the checks before a request starts
-//   key_requests.h     starts a read or mutation of one key
-//   reader.h           single-replica and quorum reads
-//   writer.h           mutations: one owner executes, W owners store the result
+//   key_requests.h     cached reads, and the dispatch of requests for one key
+//   reader.h           reads; Reader::read() shows the stages
+//   writer.h           mutations; Writer::write() shows the stages
 //   repairer.h         read repair and write-back
 //   node_context.h     what mutations observe of earlier requests through this node
-//   redis_reader.h     the parts of reads that are specific to Redis keys
 //   key_lister.h       key listings
 //   bucket_requests.h  operations on buckets
 //   broadcaster.h      Redis pub/sub and script loading between nodes
@@ -32,7 +31,6 @@
 // - Each request gets exactly one reply. kRejected means that nothing was or will be applied. Once
 //   a mutation has been sent to an owner, a failure is reported as kUnknown unless that owner
 //   rejects it.
-// Rules C1 to C38 are in docs/internals/membership.md, and the D and I rules in replication.md.
 #pragma once
 
 #include <cstdint>

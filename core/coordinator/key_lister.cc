@@ -90,11 +90,9 @@ void KeyLister::list_keys(AdmittedRequest&& request) {
   }
   listing.bucket = bucket->id;
   listing.replication_n = bucket->config.replication_n;
-  // SCAN has no option for this, so it follows the database's consistency level.
-  listing.wants_all_replicas =
-      request.all_replicas || (bucket->is_redis() && bucket->config.read_quorum > 1);
-  listing.needs_quorum_only = !request.all_replicas;
-  listing.needs_home = needs_home(request) && !listing.wants_all_replicas;
+  listing.wants_all_replicas = request.all_replicas;
+  listing.needs_home = needs_home(request);
+  if (!request.all_replicas) listing.quorums = owner_quorums(*bucket, request.r);
   listing.min_responses = request.r == 0 ? bucket->config.read_quorum : uint8_t(request.r);
   listing.limit = request.limit == 0 ? kDefaultPage : request.limit;
   RequestState pending = make_pending(request);
@@ -153,6 +151,7 @@ void KeyLister::request_part(OpId op) {
   list.after = part.after;
   list.limit = part.limit;
   list.now_ms = pending.now_ms;
+  list.quorums = listing.quorums;
   if (listing.wants_all_replicas) return request_at_replicas(op, sets, std::move(list));
   if (listing.needs_home) return request_at_home(op, sets, std::move(list));
   const bool self_last = should_avoid_local(pending.placement);
@@ -244,10 +243,8 @@ bool KeyLister::try_complete_part(OpId op) {
     if ((sets.bit(node) & sets.owners & sets.members) == 0 || has_node(part.responders, node) ||
         has_node(listing.missing_nodes, node))
       continue;
-    const bool is_awaited = listing.needs_quorum_only
-                                ? part.attempts == 1 && !turn.peers.is_offline(node)
-                                : part.attempts <= kMaxAttempts;
-    if (is_awaited && !turn.peers.is_suspected(node) && !has_node(part.failed_nodes, node))
+    if (part.attempts <= kMaxAttempts && !turn.peers.is_suspected(node) &&
+        !has_node(part.failed_nodes, node))
       return false;
     missing.push_back(node);
   }
@@ -333,8 +330,7 @@ void KeyLister::end_listing(OpId op, ClientReply reply) {
   for (const OpId part : listing.parts) shared.requests.take(part);
   // A Redis client's scan overlaps a flush, and ends with it. A backup must report that instead.
   if (reply.kind == ClientReply::Kind::kError && reply.error.code == ErrorCode::kBucketNotFound &&
-      is_redis(state_of(op).operation) &&
-      (!listing.wants_all_replicas || listing.needs_quorum_only))
+      is_redis(state_of(op).operation) && !listing.wants_all_replicas)
     reply = {};
   if (reply.kind != ClientReply::Kind::kError) {
     reply.kind = ClientReply::Kind::kKeys;

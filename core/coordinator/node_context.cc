@@ -23,17 +23,18 @@ Observation* observation_of(RequestState& pending, const Turn& turn) {
 }  // namespace
 
 bool uses_node_context(const Bucket& bucket, const Turn& turn) {
-  return turn.configuration.members.size() > 1 && !is_strict(bucket) && !bucket.is_redis();
+  return turn.configuration.members.size() > 1 && !is_strict(bucket) &&
+         !types::data_type(bucket).layout().runs_programs;
 }
 
 bool try_plan_read_first(QuorumState& quorum, const KeyMutationReply& rejection) {
-  KeyMutation& mutation = *quorum.mutation;
+  KeyMutation& mutation = quorum.write->mutation;
   if (!rejection.needs_read || !mutation.checks_node_context || mutation.has_read_first)
     return false;
   absl::StatusOr<CausalToken> required = decode_token(rejection.context);
   if (!required.ok()) return false;
-  quorum.causal_context = std::make_shared<const CausalToken>(*std::move(required));
-  mutation.has_read_first = quorum.needs_read = quorum.wants_all_replicas = true;
+  quorum.reads.causal_context = std::make_shared<const CausalToken>(*std::move(required));
+  mutation.has_read_first = quorum.write->needs_read = quorum.reads.wants_all_replicas = true;
   quorum.responses_needed = 1;
   quorum.retry_round = 0;
   return true;
@@ -54,7 +55,7 @@ void NodeContextTracker::observe_mutation(RequestState& pending) {
   const QuorumState& quorum = *pending.quorum;
   Observation* observation = quorum.is_applied() ? observation_of(pending, turn) : nullptr;
   if (!observation) return;
-  if (!pending.has_single_entry()) return observation->dots.raise(quorum.dot);
+  if (!pending.has_single_entry()) return observation->dots.raise(quorum.write->dot);
   // Only the context has the exact timestamp.
   if (const absl::StatusOr<CausalToken> token = decode_token(quorum.reply.context); token.ok())
     observation->hlc = token->hlc;
@@ -62,9 +63,9 @@ void NodeContextTracker::observe_mutation(RequestState& pending) {
 
 void NodeContextTracker::abandon_read_first(OpId op) {
   QuorumState& quorum = quorum_of(op);
-  quorum.needs_read = quorum.wants_all_replicas = false;
-  quorum.mutation->node_context = std::move(quorum.causal_context);
-  Writer(*this).begin_mutation(renew_id(op));
+  quorum.write->needs_read = quorum.reads.wants_all_replicas = false;
+  quorum.write->mutation.node_context = std::move(quorum.reads.causal_context);
+  Writer(*this).write(renew_id(op), WriteStep::kChooseOwner);
 }
 
 bool NodeContextTracker::try_complete_read_first(OpId op) {
@@ -72,7 +73,7 @@ bool NodeContextTracker::try_complete_read_first(OpId op) {
   QuorumState& quorum = *pending.quorum;
   // `causal_context` holds the writes that the mutation must observe, and `merged_token` those that
   // the responders have seen.
-  const OwnerMask missing = quorum.sets.members & ~quorum.responders;
+  const OwnerMask missing = quorum.sets.members & ~quorum.reads.responders;
   const OwnerMask awaited = missing & ~suspected_replicas(quorum.sets, turn);
   // A write that no replica has was lost with its disk, and needs no cancellation. Former owners
   // that are still handing off their data (draining) may have it too, and so may other sites.
@@ -80,14 +81,14 @@ bool NodeContextTracker::try_complete_read_first(OpId op) {
       missing == 0 && turn.site.is_only_site &&
       turn.configuration.partition(pending.placement).draining_owners.empty();
   const bool is_covered =
-      has_all_replicas || quorum.merged_token.past.covers(quorum.causal_context->past);
-  KeyMutation& mutation = *quorum.mutation;
+      has_all_replicas || quorum.reads.merged_token.past.covers(quorum.reads.causal_context->past);
+  KeyMutation& mutation = quorum.write->mutation;
   const bool is_removal = !mutation.causal_context && types::is_removal(mutation.operation);
   if (is_covered || !is_removal) {
     // Wait for the remaining healthy owners, but only until the first retry.
     if ((awaited & ~quorum.tried_owners) != 0 && quorum.retry_round == 0) return false;
     // Other mutations need the missing writes only if their owner finds the key expired.
-    mutation.node_context = is_covered ? nullptr : quorum.causal_context;
+    mutation.node_context = is_covered ? nullptr : quorum.reads.causal_context;
     Reader(*this).merge_reads(op);
     return true;
   }

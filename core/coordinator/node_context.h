@@ -7,7 +7,6 @@
 // that may be behind it rejects the mutation. The coordinator then reads the key from all owners
 // (the "read first"), has the result sent to the executing owner, and repeats the mutation, as for
 // a mutation with W + R > N (C16).
-// Rules C1 to C38 are in docs/internals/membership.md, and the D and I rules in replication.md.
 #pragma once
 
 #include "core/coordinator/component.h"

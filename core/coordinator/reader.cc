@@ -7,12 +7,13 @@
 #include "core/api/selection.h"
 #include "core/base/assert.h"
 #include "core/base/prefetch.h"
+#include "core/cluster/config/ring.h"
 #include "core/coordinator/node_context.h"
-#include "core/coordinator/redis_reader.h"
 #include "core/coordinator/repairer.h"
 #include "core/coordinator/writer.h"
 #include "core/crdt/register.h"
 #include "core/storage/causal_token.h"
+#include "core/vnode/state/key_cache.h"
 
 namespace vordb::coordinator {
 
@@ -33,7 +34,7 @@ std::string_view last_subkey(const KeyState& state) {
 
 // Returns the best members of `candidates` that form a quorum and include the mutator, if any.
 OwnerMask minimal_quorum(const QuorumState& quorum, OwnerMask candidates, const Turn& turn) {
-  OwnerMask chosen = quorum.sets.bit(quorum.mutator);
+  OwnerMask chosen = quorum.sets.bit(quorum.mutator());
   while (!quorum.sets.has_quorum(chosen, quorum.responses_needed)) {
     const NodeNumber next = choose_replica(quorum.sets, candidates, chosen | quorum.tried_owners,
                                            turn.disk_stalled, turn);
@@ -48,26 +49,21 @@ OwnerMask minimal_quorum(const QuorumState& quorum, OwnerMask candidates, const 
 bool awaits_reachable_owner(const RequestState& pending, const Turn& turn) {
   const QuorumState& quorum = *pending.quorum;
   const OwnerMask done =
-      quorum.responders | quorum.tried_owners | suspected_replicas(quorum.sets, turn);
+      quorum.reads.responders | quorum.tried_owners | suspected_replicas(quorum.sets, turn);
   return (quorum.sets.owners & quorum.sets.members & ~done) != 0 &&
-         turn.env.clock.monotonic_us() < quorum.all_replicas_until_us;
-}
-
-bool awaits_executor(const QuorumState& quorum) {
-  return quorum.home.is_required() &&
-         (quorum.responders & quorum.sets.bit(quorum.home.executor())) == 0;
+         turn.env.clock.monotonic_us() < quorum.reads.all_replicas_until_us;
 }
 
 void add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply) {
-  VORDB_ASSERT(std::has_single_bit(from) && (quorum.responders & from) == 0,
+  VORDB_ASSERT(std::has_single_bit(from) && (quorum.reads.responders & from) == 0,
                "a quorum must count each owner once (C14)");
-  quorum.responders |= from;
-  quorum.responses.push_back(
+  quorum.reads.responders |= from;
+  quorum.reads.responses.push_back(
       OwnerResponse{from, std::move(reply.state), std::move(reply.base), reply.more});
   if (absl::StatusOr<CausalToken> causal_context = decode_token(reply.context);
       causal_context.ok()) {
-    quorum.merged_token.past.join(causal_context->past);
-    quorum.merged_token.hlc = std::max(quorum.merged_token.hlc, causal_context->hlc);
+    quorum.reads.merged_token.past.join(causal_context->past);
+    quorum.reads.merged_token.hlc = std::max(quorum.reads.merged_token.hlc, causal_context->hlc);
   }
 }
 
@@ -75,22 +71,133 @@ void add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply
 
 ClientReply build_reply(const RequestState& pending, const KeyState& state, bool has_more,
                         std::string_view last_subkey) {
-  const QuorumState& quorum = *pending.quorum;
-  types::ReadQuery query{pending.operation, pending.now_ms, quorum.read.limit, has_more,
-                         last_subkey};
-  if (quorum.redis_read) {
-    query.commands = quorum.redis_read->commands;
-    query.is_resp3 = quorum.redis_read->is_resp3;
-    query.seed = quorum.redis_read->seed;
-    query.page_begin = quorum.redis_read->page_begin;
-  }
-  ClientReply reply = types::data_type(pending.type).read(query, state);
-  // Redis replies need no context, but `vordb-cli dump` identifies the cluster by its signature.
-  if (quorum.redis_read && quorum.wants_all_replicas)
-    reply.context = encode_token(CausalToken{pending.placement, {}, {}});
-  return reply;
+  types::ReadQuery query = types::ReadQuery::of(pending.quorum->read);
+  query.operation = pending.operation;
+  query.now_ms = pending.now_ms;
+  query.has_more = has_more;
+  query.last_subkey = last_subkey;
+  return types::data_type(pending.type).read(query, state);
 }
 
+uint8_t Reader::plan_program(AdmittedRequest& request, const Bucket& bucket,
+                             QuorumState& quorum) const {
+  KeyRead& read = quorum.read;
+  read.operation = request.operation;
+  read.program = std::move(request.value);
+  read.parsed = std::move(request.parsed);
+  read.is_resp3 = request.is_resp3;
+  read.single_replica = true;
+  read.limit = types::data_type(bucket)
+                   .plan_read(types::ReadQuery::of(read), turn.env.random)
+                   .selection.member_count();
+  read.quorums = owner_quorums(bucket, request.r);
+  // A backup of the last replica must be possible, even if R is 1 and W is higher.
+  if (read.quorums.read <= 1 &&
+      (is_sole_owner(read.placement, turn) || (request.all_replicas && request.r == 1)))
+    read.quorums = {};
+  if (request.all_replicas)
+    read.quorums = {std::max<uint8_t>(read.quorums.read, 1), read.quorums.write, true};
+  if (needs_home(request)) quorum.home = HomeRoute::required();
+  return std::max({read.quorums.read, read.quorums.write, uint8_t{1}});
+}
+
+uint8_t Reader::plan_merge(AdmittedRequest& request, const Bucket& bucket,
+                           QuorumState& quorum) const {
+  KeyRead& read = quorum.read;
+  if (request.operation == Operation::kSetContains)
+    read.subkeys = {crdt::element_subkey(request.elements[0])};
+  if (request.operation == Operation::kSetMembers) {
+    read.limit = request.limit;
+  } else {
+    read.after.reset();
+  }
+  const uint8_t r = uint8_t(request.r == 0 ? bucket.config.read_quorum : request.r);
+  // A request with an r below the bucket's R gets no consistency guarantee.
+  quorum.client_read.is_strict = is_strict(bucket) && r >= bucket.config.read_quorum &&
+                                 !(r == 1 && is_sole_owner(read.placement, turn));
+  // A backup of the last replica must be possible, even if R is 1 and W is higher.
+  if (request.all_replicas && request.r == 1) quorum.client_read.is_strict = false;
+  quorum.w = quorum.client_read.is_strict ? bucket.config.write_quorum : 0;
+  // A strict read completes once W owners hold its result, which W equal responses prove (C14).
+  quorum.responses_needed = std::max(r, quorum.w);
+  quorum.reads.wants_all_replicas = request.all_replicas;
+  read.single_replica =
+      quorum.responses_needed == 1 && !quorum.client_read.is_strict && !request.all_replicas;
+  if (!read.single_replica) quorum.reads.causal_context = std::move(read.causal_context);
+  return quorum.responses_needed;
+}
+
+void Reader::start(AdmittedRequest&& request, const Bucket& bucket) {
+  KeyRead read;
+  if (std::optional<ClientError> error = parse_context(request, turn, &read.causal_context))
+    return reject(request, *std::move(error));
+  if (read.causal_context) {
+    observe_token_time(*read.causal_context, turn.env.clock.now(), turn.options.max_clock_drift_ms,
+                       shared.hlc);
+  }
+  read.bucket = bucket.id;
+  read.key_hash = cluster::ring_hash(bucket.id, request.key);
+  turn.cache.prefetch(read.key_hash);
+  read.placement = placement_of(bucket, request.key, read.key_hash, turn.configuration);
+  if (std::optional<ClientError> error = check_quorum(request, bucket, read.placement, turn))
+    return reject(request, *std::move(error));
+  RequestState pending = make_key_state(request, bucket, read.placement);
+  // HLC timestamps never decrease, so an expired key cannot become visible again.
+  if (can_expire(bucket)) pending.now_ms = shared.hlc.tick(turn.env.clock.now()).ms();
+  read.partition_version = pending.partition_version;
+  read.now_ms = pending.now_ms;
+  read.shard = shared.shard;
+  read.key = std::move(request.key);
+  read.after = std::move(request.after);
+
+  QuorumState quorum;
+  quorum.sets = OwnerSets::of(turn.configuration, read.placement, turn.site.id);
+  quorum.read = std::move(read);
+  const uint8_t needed = types::data_type(bucket).layout().runs_programs
+                             ? plan_program(request, bucket, quorum)
+                             : plan_merge(request, bucket, quorum);
+  if (std::optional<ClientError> error = check_replica_count(needed, quorum.sets, turn))
+    return reject(request, *std::move(error));
+  pending.quorum = Box<QuorumState>(std::move(quorum));
+  this->read(shared.requests.insert(std::move(pending)), ReadStep::kQuery);
+}
+
+// The function is re-entered at `step` after each wait.
+void Reader::read(OpId op, ReadStep step, const MergedResponses* merged) {
+  QuorumState& quorum = quorum_of(op);
+  switch (step) {
+    case ReadStep::kQuery:
+      // 1. Ask a quorum, or one owner. The response of one that is not stale needs only step 3.
+      if (!quorum.read.single_replica) return begin_quorum_read(op);
+      quorum.stage = Stage::kReadingOne;
+      quorum.tried_owners = 0;
+      quorum.clear_responses();
+      return read_next_replica(op);
+    case ReadStep::kWriteBack:
+      // 2. Build the reply from the merged responses. A strict read copies them to W owners (C15).
+      if (!try_complete_read(op, *merged)) return;
+      [[fallthrough]];
+    case ReadStep::kReply:
+      // 3. Reply, unless an empty page of a set needs another read.
+      if (!probe_set(op, quorum.reply)) finish(op, std::move(quorum.reply));
+  }
+}
+
+void Reader::retry(OpId op) {
+  QuorumState& quorum = quorum_of(op);
+  if (quorum.stage == Stage::kReadingOne) {
+    if (quorum.home.is_required()) return retry_at_home(op);
+    return quorum.reads.responses.empty() ? read_next_replica(op) : merge_reads(op);
+  }
+  if (quorum.reads.wants_all_replicas && try_merge_reads(op)) return;
+  // All replicas have responded, but the responses were insufficient. Read them again, because
+  // they may have received more data since.
+  if ((quorum.sets.members & ~quorum.reads.responders) == 0) return begin_quorum_read(renew_id(op));
+  if (shared.concurrency.is_delayed_by_overload(quorum, turn)) return;
+  send_reads(op, ~quorum.reads.responders);
+}
+
+// Sends a single-replica read to the best owner that has not been tried.
 void Reader::read_next_replica(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
@@ -104,7 +211,8 @@ void Reader::read_next_replica(OpId op) {
   const NodeNumber to = choose_replica(quorum.sets, quorum.sets.owners, quorum.tried_owners,
                                        should_avoid_local(pending.placement), turn);
   // A stale response is used alone if no healthy owner is left.
-  if (!quorum.responses.empty() && (to == 0 || turn.peers.is_suspected(to))) return merge_reads(op);
+  if (!quorum.reads.responses.empty() && (to == 0 || turn.peers.is_suspected(to)))
+    return merge_reads(op);
   if (to == 0) {
     if (quorum.error && quorum.retry_round >= turn.env.knobs.coordinator.max_retry_rounds)
       return fail(op, *quorum.error);
@@ -127,24 +235,18 @@ void Reader::schedule_home_retry(RequestState& pending) {
     quorum.retry_us = std::min(quorum.retry_us, pending.fallback_us(turn));
 }
 
-bool Reader::try_retry_at_home(OpId op) {
+void Reader::retry_at_home(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
-  if (!awaits_executor(quorum)) return false;
   HomeRoute& home = quorum.home;
-  if (!quorum.mutation && turn.env.clock.monotonic_us() >= pending.fallback_us(turn))
+  if (turn.env.clock.monotonic_us() >= pending.fallback_us(turn))
     home.abandon_executor(quorum.sets, turn);
   const std::pair before(home.executor(), home.role());
   home.choose(quorum.sets, pending.placement, turn);
-  if (before != std::pair(home.executor(), home.role())) {
-    restart_read(renew_id(op));
-    return true;
-  }
+  if (before != std::pair(home.executor(), home.role()))
+    return read(renew_id(op), ReadStep::kQuery);
   schedule_home_retry(pending);
-  const OwnerMask to = quorum.read.single_replica ? quorum.sets.bit(home.executor())
-                                                  : quorum.sets.members & ~quorum.responders;
-  if (home.executor() != 0) send_reads(op, to);
-  return true;
+  if (home.executor() != 0) send_reads(op, quorum.sets.bit(home.executor()));
 }
 
 void Reader::handle_home_rejection(OpId op, KeyReadReply&& reply) {
@@ -156,48 +258,33 @@ void Reader::handle_home_rejection(OpId op, KeyReadReply&& reply) {
   } else if (quorum.home.have_all_failed(quorum.sets)) {
     fail(op, *quorum.error);
   } else {
-    restart_read(renew_id(op));
+    read(renew_id(op), ReadStep::kQuery);
   }
-}
-
-void Reader::restart_read(OpId op) {
-  QuorumState& quorum = quorum_of(op);
-  if (!quorum.read.single_replica) return begin_quorum_read(op);
-  quorum.stage = Stage::kReadingOne;
-  quorum.tried_owners = 0;
-  quorum.clear_responses();
-  read_next_replica(op);
 }
 
 void Reader::begin_quorum_read(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
   quorum.stage = Stage::kReadingQuorum;
-  quorum.senders = quorum.entry_holders = 0;
+  quorum.push = {};
   quorum.clear_responses();
-  quorum.subkeys.clear();
-  quorum.acked_senders.clear();
-  quorum.write_back_if_no_op.clear();
-  quorum.write_back_always.clear();
+  if (quorum.write) quorum.write->write_back_if_no_op = quorum.write->write_back_always = {};
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
-  if (quorum.wants_all_replicas) {
-    quorum.all_replicas_until_us =
+  if (quorum.reads.wants_all_replicas) {
+    quorum.reads.all_replicas_until_us =
         std::midpoint(turn.env.clock.monotonic_us(), pending.deadline_us);
     return send_reads(op, quorum.sets.members);
   }
   OwnerMask to = preferred_quorum(quorum, turn);
-  if (quorum.outvoted_owners != 0) {
+  if (quorum.reads.outvoted_owners != 0) {
     to = quorum.sets.members;
   } else if (pending.reserved_bytes > turn.options.max_bytes_in_flight / kLargeReadDivisor) {
     to = minimal_quorum(quorum, to, turn);
   }
-  if (quorum.home.is_required()) {
-    to |= quorum.sets.bit(quorum.home.choose(quorum.sets, pending.placement, turn));
-    schedule_home_retry(pending);
-  }
   send_reads(op, to);
 }
 
+// Sends the read to the owners in `to`, unless it must first wait for a byte reservation.
 void Reader::send_reads(OpId op, OwnerMask to) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
@@ -232,11 +319,12 @@ void Reader::handle_read_reply(KeyReadReply&& reply) {
   if (!pending || !pending->quorum) return;
   const Stage stage = pending->quorum->stage;
   pending->timer.record_event(node_or_self(reply.node, turn) == turn.node, turn);
-  if (const OwnerMask outvoted = pending->quorum->outvoted_owners;
+  if (const OwnerMask outvoted = pending->quorum->reads.outvoted_owners;
       outvoted != 0 && (pending->quorum->sets.bit(node_or_self(reply.node, turn)) & outvoted) != 0)
     reply.error = replicas_differ();
-  if (reply.state || reply.required_bytes != 0) {
-    const uint64_t bytes = reply.state ? reply.state->bytes() : reply.required_bytes;
+  if (reply.state || !reply.result.empty() || reply.required_bytes != 0) {
+    const uint64_t bytes =
+        reply.state ? reply.state->bytes() : reply.result.size() + reply.required_bytes;
     shared.transfers.response_sizes().record(pending->quorum->read, bytes,
                                              max_unreserved_bytes(turn));
   }
@@ -251,14 +339,9 @@ void Reader::handle_read_reply(KeyReadReply&& reply) {
     pending->now_ms = std::max(pending->now_ms, reply.now_ms);
   }
   const OpId op = reply.op;
-  if ((stage == Stage::kReadingOne || stage == Stage::kReadingQuorum) && reply.error &&
-      reply.error->code == ErrorCode::kTooLarge && is_recount(pending->quorum->read)) {
-    RedisReader(*this).abandon_recount(op);
-  } else if ((stage == Stage::kReadingOne || stage == Stage::kReadingQuorum) &&
-             awaits_executor(*pending->quorum) &&
-             node_or_self(reply.node, turn) == pending->quorum->home.executor() &&
-             (reply.error ? reply.error->code != ErrorCode::kTooLarge
-                          : reply.has_version_changed)) {
+  if (stage == Stage::kReadingOne && pending->quorum->home.is_required() &&
+      node_or_self(reply.node, turn) == pending->quorum->home.executor() &&
+      (reply.error ? reply.error->code != ErrorCode::kTooLarge : reply.has_version_changed)) {
     handle_home_rejection(op, std::move(reply));
   } else if (stage == Stage::kReadingOne) {
     handle_single_read(op, std::move(reply));
@@ -282,24 +365,48 @@ void Reader::handle_single_read(OpId op, KeyReadReply&& reply) {
     return read_next_replica(op);
   }
   if (reply.error) return fail(op, *std::move(reply.error));
-  if (!quorum.home.is_required() && (reply.is_stale || !quorum.responses.empty())) {
+  if (!quorum.read.program.empty()) return complete_program(op, std::move(reply));
+  if (reply.is_stale || !quorum.reads.responses.empty()) {
     // Keep a stale response: it has the replica's own recent writes, and may be the only one.
     const OwnerMask from = quorum.sets.bit(node_or_self(reply.node, turn));
-    if (from == 0 || (quorum.responders & from) != 0) return;
+    if (from == 0 || (quorum.reads.responders & from) != 0) return;
     const bool stale = reply.is_stale;
-    if (quorum.responses.empty()) quorum.clear_responses();
+    if (quorum.reads.responses.empty()) quorum.clear_responses();
     add_read_response(quorum, from, std::move(reply));
     return stale ? read_next_replica(op) : merge_reads(op);
   }
   const KeyState& state = or_absent(reply.state);
-  ClientReply out = build_reply(pending, state, reply.more, last_subkey(state));
-  if (quorum.redis_read) return finish(op, std::move(out));
+  quorum.reply = build_reply(pending, state, reply.more, last_subkey(state));
   if (reply.node != 0 && reply.node != turn.node) {
     for (const KeyEntry& e : state.entries)
       NodeContextTracker(*this).observe_entry(pending, *e.entry);
   }
-  out.context = std::move(reply.context);
-  reply_to_read(op, out);
+  quorum.reply.context = std::move(reply.context);
+  read(op, ReadStep::kReply);
+}
+
+// Results cannot be merged, so that of a stale owner is used only if no other one is left (D18).
+void Reader::complete_program(OpId op, KeyReadReply&& reply) {
+  RequestState& pending = state_of(op);
+  QuorumState& quorum = *pending.quorum;
+  VORDB_ASSERT(quorum.reads.responses.empty(), "the results of a program must not be merged (H7)");
+  if (reply.is_stale && !quorum.home.is_required() && quorum.read.quorums.read == 0) {
+    const NodeNumber next = choose_replica(quorum.sets, quorum.sets.owners, quorum.tried_owners,
+                                           should_avoid_local(pending.placement), turn);
+    if (next != 0 && turn.peers.is_available(next)) return read_next_replica(op);
+  }
+  ClientReply out;
+  out.kind = ClientReply::Kind::kValue;
+  out.value = std::move(reply.result);
+  if (!reply.next.empty()) out.next = std::move(reply.next);
+  for (const NodeNumber node : reply.missing_owners) {
+    if (const Member* member = turn.configuration.member(node))
+      out.missing_replicas.push_back(member->node_id);
+  }
+  // Such a reply needs no context, but `vordb-cli dump` identifies the cluster by its signature.
+  if (quorum.read.quorums.wants_all)
+    out.context = encode_token(CausalToken{pending.placement, {}, {}});
+  finish(op, std::move(out));
 }
 
 // Handles one response to a quorum read. A response from an owner with another partition version,
@@ -310,37 +417,36 @@ void Reader::handle_quorum_read(OpId op, KeyReadReply&& reply) {
   QuorumState& quorum = *pending.quorum;
   const NodeNumber node = node_or_self(reply.node, turn);
   const OwnerMask bit = quorum.sets.bit(node) & quorum.sets.members;
-  if (bit == 0 || reply.has_version_changed || (quorum.responders & bit) != 0) return;
+  if (bit == 0 || reply.has_version_changed || (quorum.reads.responders & bit) != 0) return;
   if (reply.error) {
     if (reply.error->code == ErrorCode::kTooLarge) {
-      if (quorum.mutation && quorum.mutation->has_read_first)
+      if (quorum.write && quorum.write->mutation.has_read_first)
         return NodeContextTracker(*this).abandon_read_first(op);
       return fail(op, *reply.error);
     }
     quorum.error = *std::move(reply.error);
     quorum.tried_owners |= bit;  // it would reject a mutation too
-    if (!quorum.wants_all_replicas) return;
+    if (!quorum.reads.wants_all_replicas) return;
   } else {
     add_read_response(quorum, bit, std::move(reply));
   }
   try_merge_reads(op);
 }
 
+// Calls merge_reads() if the responses are sufficient. Returns false if more are needed.
 bool Reader::try_merge_reads(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
-  if (!quorum.sets.has_quorum(quorum.responders, quorum.responses_needed) ||
-      awaits_executor(quorum))
-    return false;
-  if (quorum.mutation && quorum.mutation->has_read_first)
+  if (!quorum.sets.has_quorum(quorum.reads.responders, quorum.responses_needed)) return false;
+  if (quorum.write && quorum.write->mutation.has_read_first)
     return NodeContextTracker(*this).try_complete_read_first(op);
-  if (quorum.wants_all_replicas && awaits_reachable_owner(pending, turn)) {
-    quorum.retry_us = std::min(quorum.retry_us, quorum.all_replicas_until_us);
+  if (quorum.reads.wants_all_replicas && awaits_reachable_owner(pending, turn)) {
+    quorum.retry_us = std::min(quorum.retry_us, quorum.reads.all_replicas_until_us);
     return false;
   }
-  const CausalToken* causal_context = quorum.causal_context.get();
+  const CausalToken* causal_context = quorum.reads.causal_context.get();
   if (causal_context && causal_context->placement == pending.placement &&
-      !quorum.merged_token.past.covers(causal_context->past)) {
+      !quorum.reads.merged_token.past.covers(causal_context->past)) {
     quorum.error =
         ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                     "the replicas have not caught up with the request's causal context", "retry"};
@@ -353,38 +459,40 @@ bool Reader::try_merge_reads(OpId op) {
 void Reader::merge_reads(OpId op) {
   const RequestState& pending = state_of(op);
   const QuorumState& quorum = *pending.quorum;
-  if (pending.type == BucketType::kRedis && RedisReader(*this).widen_redis_read(op)) return;
   std::vector<std::string> requested = quorum.read.subkeys;
   if (pending.has_single_entry()) requested = {std::string(crdt::kRegisterSubkey)};
   const bool compare_clocks_if_absent =
-      quorum.is_strict && pending.operation == Operation::kSetContains;
-  MergedResponses merged = merge_responses(quorum.responses, requested, compare_clocks_if_absent);
+      quorum.client_read.is_strict && pending.operation == Operation::kSetContains;
+  MergedResponses merged =
+      merge_responses(quorum.reads.responses, requested, compare_clocks_if_absent);
   if (Repairer(*this).try_check_removals(op, merged)) return;
-  if (quorum.redis_read) add_redis_summary(quorum, merged);
-  if (quorum.mutation) {
-    Writer(*this).prepare_mutation(op, merged);
+  if (quorum.write) {
+    Writer(*this).write(op, WriteStep::kRepairOwner, &merged);
   } else {
-    complete_read(op, merged);
+    read(op, ReadStep::kWriteBack, &merged);
   }
 }
 
-void Reader::complete_read(OpId op, const MergedResponses& merged) {
+// Builds the reply. Returns false if it must wait for a write-back or another read.
+bool Reader::try_complete_read(OpId op, const MergedResponses& merged) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
-  VORDB_ASSERT(
-      !quorum.is_strict || quorum.sets.has_quorum(quorum.responders, quorum.responses_needed),
-      "a quorum read must have R responses of each owner set (C14)");
+  VORDB_ASSERT(!quorum.client_read.is_strict ||
+                   quorum.sets.has_quorum(quorum.reads.responders, quorum.responses_needed),
+               "a quorum read must have R responses of each owner set (C14)");
   // One owner's clock is ahead, and the key has expired by that clock. A quorum must learn this
   // time, or a later read from other owners would return the key again (D14).
-  if (quorum.is_strict && expires_between(*merged.state, quorum.read.now_ms, pending.now_ms)) {
+  if (quorum.client_read.is_strict &&
+      expires_between(*merged.state, quorum.read.now_ms, pending.now_ms)) {
     quorum.read.now_ms = pending.now_ms;
-    return begin_quorum_read(renew_id(op));
+    begin_quorum_read(renew_id(op));
+    return false;
   }
   quorum.reply = build_reply(pending, *merged.state, merged.more, merged.last_subkey);
-  if (!quorum.redis_read) quorum.reply.context = encode_token(quorum.merged_token);
-  if (quorum.wants_all_replicas) {
-    const OwnerMask missing =
-        quorum.sets.owners & quorum.sets.members & ~quorum.responders & ~quorum.outvoted_owners;
+  quorum.reply.context = encode_token(quorum.reads.merged_token);
+  if (quorum.reads.wants_all_replicas) {
+    const OwnerMask missing = quorum.sets.owners & quorum.sets.members & ~quorum.reads.responders &
+                              ~quorum.reads.outvoted_owners;
     for (const NodeNumber node : quorum.sets.nodes) {
       if ((quorum.sets.bit(node) & missing) != 0)
         quorum.reply.missing_replicas.push_back(turn.configuration.member(node)->node_id);
@@ -392,30 +500,27 @@ void Reader::complete_read(OpId op, const MergedResponses& merged) {
   }
   // A strict read collects the entries that need a write-back. Any other read records the entries
   // that the local replica lacks, so that later mutations through this node supersede them (D19).
-  OwnerMask holders = quorum.responders;
+  OwnerMask holders = quorum.reads.responders;
   const OwnerMask local = quorum.sets.bit(turn.node);
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
-    if (!quorum.is_strict && (entry.holders & local) == 0) {
+    if (!quorum.client_read.is_strict && (entry.holders & local) == 0) {
       if (const crdt::Entry* shown = merged.state->find(entry.subkey))
         NodeContextTracker(*this).observe_entry(pending, *shown);
     }
-    if (!quorum.is_strict || quorum.sets.has_quorum(entry.holders, quorum.w)) continue;
+    if (!quorum.client_read.is_strict || quorum.sets.has_quorum(entry.holders, quorum.w)) continue;
     holders &= entry.holders;
-    quorum.subkeys.push_back(entry.subkey);
+    quorum.push.subkeys.push_back(entry.subkey);
   }
-  if (quorum.subkeys.empty()) {
+  if (quorum.push.subkeys.empty()) {
     Repairer(*this).read_repair(pending, merged);
-    reply_to_read(op, quorum.reply);
-    return;
+    return true;
   }
   quorum.stage = Stage::kWritingBack;
-  quorum.entry_holders = holders;
-  quorum.senders = holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.responders;
+  quorum.push.entry_holders = holders;
+  quorum.push.senders =
+      holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.reads.responders;
   Repairer(*this).push_entries(op);
-}
-
-void Reader::reply_to_read(OpId op, ClientReply& reply) {
-  if (!probe_set(op, reply)) finish(op, std::move(reply));
+  return false;
 }
 
 // An empty page after the last element does not reveal whether the set exists. In that case the set
@@ -425,9 +530,9 @@ bool Reader::probe_set(OpId op, ClientReply& reply) {
   RequestState& pending = state_of(op);
   if (pending.operation != Operation::kSetMembers) return false;
   QuorumState& quorum = *pending.quorum;
-  if (!quorum.is_checking_set_exists) {
+  if (!quorum.client_read.is_checking_set_exists) {
     if (!quorum.read.after || reply.kind != ClientReply::Kind::kNotFound) return false;
-    quorum.is_checking_set_exists = true;
+    quorum.client_read.is_checking_set_exists = true;
     quorum.read.after.reset();
     quorum.read.limit = kProbeElements;
   } else if (reply.items.empty() && reply.next) {
@@ -440,11 +545,11 @@ bool Reader::probe_set(OpId op, ClientReply& reply) {
   // The next read must be at least as recent as this page.
   if (absl::StatusOr<CausalToken> page_token = decode_token(reply.context); page_token.ok()) {
     auto& required =
-        quorum.read.single_replica ? quorum.read.causal_context : quorum.causal_context;
+        quorum.read.single_replica ? quorum.read.causal_context : quorum.reads.causal_context;
     required = std::make_shared<const CausalToken>(*std::move(page_token));
   }
   quorum.tried_owners = 0;
-  restart_read(renew_id(op));
+  read(renew_id(op), ReadStep::kQuery);
   return true;
 }
 

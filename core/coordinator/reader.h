@@ -12,12 +12,11 @@
 // byte allowance returns only its size, and the read is repeated once that size is reserved in
 // the shard's byte budget (I8). Later reads make their reservation first (ResponseSizes).
 //
-// A read of a Redis key needs the response of one particular owner, the executor, which is the home
-// while nothing fails (home_route.h).
+// A program, such as Redis commands, is executed by one owner, which obtains the quorums itself
+// (H7). That executor is the home while nothing fails (home_route.h).
 //
 // A mutation that depends on the key's state begins with the same read (C16, D19). The result is
 // sent to the owner that will execute the mutation, the mutator.
-// Rules C1 to C38 are in docs/internals/membership.md, and the D and I rules in replication.md.
 #pragma once
 
 #include <string_view>
@@ -26,35 +25,44 @@
 
 namespace vordb::coordinator {
 
+// The points at which a read continues after a wait. See Reader::read().
+enum class ReadStep { kQuery, kWriteBack, kReply };
+
 class Reader : Component {
  public:
   explicit Reader(const Component& parent) : Component(parent) {}
 
-  // Sends a single-replica read to the best owner that has not been tried.
-  void read_next_replica(OpId op);
-  // Discards the responses and reads again, for example after QuorumState::read has changed.
-  void restart_read(OpId op);
+  // Checks and starts a client's read.
+  void start(AdmittedRequest&& request, const Bucket& bucket);
+  // Runs the stages of a client's read from `step` until it must wait. kQuery discards earlier
+  // responses. kWriteBack needs `merged`.
+  void read(OpId op, ReadStep step, const MergedResponses* merged = nullptr);
+
+  // ---- reading from owners, also for a mutation
+
   // Discards any responses, and reads from several owners in parallel.
   void begin_quorum_read(OpId op);
-  // Sends the read to the owners in `to`, unless it must first wait for a byte reservation.
-  void send_reads(OpId op, OwnerMask to);
-  // Retries a Redis read that lacks the response of its executor. Returns false for other reads.
-  bool try_retry_at_home(OpId op);
   // Handles one owner's entries, error or response size.
   void handle_read_reply(KeyReadReply&& reply);
-  // Calls merge_reads() if the responses are sufficient. Returns false if more are needed.
-  bool try_merge_reads(OpId op);
-  // Merges the responses, and continues with the reply or with the mutation.
+  // Merges the responses, and continues with read() or Writer::write().
   void merge_reads(OpId op);
-  // Completes the request, unless the reply is an empty page that needs another read.
-  void reply_to_read(OpId op, ClientReply& reply);
+  // Call when the stage kReadingOne or kReadingQuorum is overdue.
+  void retry(OpId op);
 
  private:
+  // These two return the quorum that the request needs.
+  uint8_t plan_program(AdmittedRequest& request, const Bucket& bucket, QuorumState& quorum) const;
+  uint8_t plan_merge(AdmittedRequest& request, const Bucket& bucket, QuorumState& quorum) const;
+  void read_next_replica(OpId op);
+  void send_reads(OpId op, OwnerMask to);
   void schedule_home_retry(RequestState& pending);
+  void retry_at_home(OpId op);
   void handle_home_rejection(OpId op, KeyReadReply&& reply);
   void handle_single_read(OpId op, KeyReadReply&& reply);
   void handle_quorum_read(OpId op, KeyReadReply&& reply);
-  void complete_read(OpId op, const MergedResponses& merged);
+  bool try_merge_reads(OpId op);
+  void complete_program(OpId op, KeyReadReply&& reply);
+  bool try_complete_read(OpId op, const MergedResponses& merged);
   bool probe_set(OpId op, ClientReply& reply);
 };
 

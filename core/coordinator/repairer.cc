@@ -15,9 +15,9 @@ namespace {
 // Returns the owners that have the merged entries: from the start, or because they have
 // acknowledged every sender. acked_senders[i] holds the senders that owner i has acknowledged.
 OwnerMask up_to_date_owners(const QuorumState& quorum) {
-  OwnerMask holders = quorum.entry_holders;
-  for (size_t i = 0; i < quorum.acked_senders.size(); ++i) {
-    if (quorum.senders != 0 && (quorum.senders & ~quorum.acked_senders[i]) == 0)
+  OwnerMask holders = quorum.push.entry_holders;
+  for (size_t i = 0; i < quorum.push.acked_senders.size(); ++i) {
+    if (quorum.push.senders != 0 && (quorum.push.senders & ~quorum.push.acked_senders[i]) == 0)
       holders |= OwnerMask{1} << i;
   }
   return holders;
@@ -45,10 +45,10 @@ OwnerMask pick_owner(OwnerMask mask, const OwnerSets& sets, const Turn& turn) {
 void Repairer::read_repair(const RequestState& pending, const MergedResponses& merged) {
   if (turn.env.buggify(CoordinatorFaultPoint::kSkipReadRepair)) return;
   const QuorumState& quorum = *pending.quorum;
-  OwnerMask holders = quorum.responders;  // the owners that are up to date for every entry
+  OwnerMask holders = quorum.reads.responders;  // the owners that are up to date for every entry
   KeyPush push;  // without an operation ID, because no acknowledgement is needed
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
-    if (entry.holders == quorum.responders) continue;
+    if (entry.holders == quorum.reads.responders) continue;
     holders &= entry.holders;
     push.subkeys.push_back(entry.subkey);
   }
@@ -56,7 +56,7 @@ void Repairer::read_repair(const RequestState& pending, const MergedResponses& m
   ++shared.read_repairs;
   // If no owner has everything, all responders send their entries to each other.
   const OwnerMask senders =
-      holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.responders;
+      holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.reads.responders;
   push.shard = shared.shard;
   push.partition_version = quorum.sets.partition_version;
   push.placement = pending.placement;
@@ -66,7 +66,7 @@ void Repairer::read_repair(const RequestState& pending, const MergedResponses& m
     if ((quorum.sets.bit(sender) & senders) == 0) continue;
     push.targets.clear();
     for (const NodeNumber node : quorum.sets.nodes) {
-      const OwnerMask bit = quorum.sets.bit(node) & quorum.responders & ~holders;
+      const OwnerMask bit = quorum.sets.bit(node) & quorum.reads.responders & ~holders;
       if (bit != 0 && node != sender) push.targets.push_back(node);
     }
     if (!push.targets.empty()) turn.outbox.push_back(to_owner(sender, push, turn));
@@ -76,27 +76,28 @@ void Repairer::read_repair(const RequestState& pending, const MergedResponses& m
 // Without overlapping quorums, a request may see any replica's state, and must not wait for others.
 bool Repairer::try_check_removals(OpId op, MergedResponses& merged) {
   QuorumState& quorum = quorum_of(op);
-  if (!quorum.is_strict && !quorum.wants_all_replicas &&
-      !(quorum.mutation && !quorum.mutation->has_read_first))
+  if (!quorum.client_read.is_strict && !quorum.reads.wants_all_replicas &&
+      !(quorum.write && !quorum.write->mutation.has_read_first))
     return false;
-  OwnerMask contestants = 0, holders = quorum.responders;
+  OwnerMask contestants = 0, holders = quorum.reads.responders;
   for (MergedResponses::EntryHolders& entry : merged.entries) {
     if (entry.contestants == 0) continue;
-    if (quorum.removal_check) {
-      entry.holders |= quorum.removal_check->holders & quorum.responders;
+    if (quorum.reads.removal_check) {
+      entry.holders |= quorum.reads.removal_check->holders & quorum.reads.responders;
       continue;
     }
     contestants |= entry.contestants;
     holders &= entry.holders;
-    quorum.subkeys.push_back(entry.subkey);
+    quorum.push.subkeys.push_back(entry.subkey);
   }
   if (contestants == 0) return false;
   turn.env.mark(Mark::kCheckRemoval);
-  quorum.removal_check =
+  quorum.reads.removal_check =
       Box<RemovalCheck>({contestants, std::vector<OwnerMask>(quorum.sets.nodes.size())});
   quorum.stage = Stage::kWritingBack;
-  quorum.entry_holders = holders;
-  quorum.senders = holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.responders;
+  quorum.push.entry_holders = holders;
+  quorum.push.senders =
+      holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.reads.responders;
   push_entries(op);
   check_push_acks(op);
   return true;
@@ -107,15 +108,15 @@ bool Repairer::try_check_removals(OpId op, MergedResponses& merged) {
 void Repairer::handle_conflict(OpId op, OwnerMask rejector, OwnerMask sender) {
   QuorumState& quorum = quorum_of(op);
   quorum.error = replicas_differ();
-  if (!quorum.removal_check || sender == 0 || quorum.may_be_applied()) return;
-  RemovalCheck& check = *quorum.removal_check;
+  if (!quorum.reads.removal_check || sender == 0 || quorum.may_be_applied()) return;
+  RemovalCheck& check = *quorum.reads.removal_check;
   OwnerMask& rejectors = check.rejectors[size_t(std::countr_zero(sender))];
   rejectors |= rejector;
   const bool is_confirmed = check.holders != 0 && quorum.stage == Stage::kRepairingOwner;
-  if (!is_confirmed && !(quorum.is_checking_removal() && is_majority(rejectors, quorum.sets)))
+  if (!is_confirmed && !(quorum.reads.is_checking_removal() && is_majority(rejectors, quorum.sets)))
     return;
-  quorum.outvoted_owners |= is_confirmed ? rejector : sender;
-  quorum.tried_owners |= quorum.outvoted_owners;
+  quorum.reads.outvoted_owners |= is_confirmed ? rejector : sender;
+  quorum.tried_owners |= quorum.reads.outvoted_owners;
   turn.env.mark(Mark::kOutvoteOwner);
   Reader(*this).begin_quorum_read(renew_id(op));
 }
@@ -124,10 +125,10 @@ void Repairer::push_entries(OpId op) {
   const RequestState& pending = state_of(op);
   QuorumState& quorum = quorum_of(op);
   const OwnerSets& sets = quorum.sets;
-  VORDB_ASSERT(quorum.senders != 0 && !quorum.subkeys.empty(),
+  VORDB_ASSERT(quorum.push.senders != 0 && !quorum.push.subkeys.empty(),
                "a write-back must have a sender and entries (C15)");
-  if (quorum.acked_senders.size() != sets.nodes.size())
-    quorum.acked_senders.assign(sets.nodes.size(), 0);
+  if (quorum.push.acked_senders.size() != sets.nodes.size())
+    quorum.push.acked_senders.assign(sets.nodes.size(), 0);
   KeyPush push;
   push.op = op;
   push.shard = shared.shard;
@@ -135,16 +136,17 @@ void Repairer::push_entries(OpId op) {
   push.placement = pending.placement;
   push.bucket = quorum.read.bucket;
   push.key = quorum.read.key;
-  push.subkeys = quorum.subkeys;
+  push.subkeys = quorum.push.subkeys;
   const OwnerMask targets =
-      quorum.stage == Stage::kRepairingOwner ? sets.bit(quorum.mutator) : sets.members;
+      quorum.stage == Stage::kRepairingOwner ? sets.bit(quorum.write->mutator) : sets.members;
   for (const NodeNumber sender : sets.nodes) {
-    const OwnerMask from = sets.bit(sender) & quorum.senders;
+    const OwnerMask from = sets.bit(sender) & quorum.push.senders;
     if (from == 0) continue;
     push.targets.clear();
     for (size_t i = 0; i < sets.nodes.size(); ++i) {
-      const OwnerMask to = (OwnerMask{1} << i) & targets & ~quorum.entry_holders;
-      if (to != 0 && (quorum.acked_senders[i] & from) == 0) push.targets.push_back(sets.nodes[i]);
+      const OwnerMask to = (OwnerMask{1} << i) & targets & ~quorum.push.entry_holders;
+      if (to != 0 && (quorum.push.acked_senders[i] & from) == 0)
+        push.targets.push_back(sets.nodes[i]);
     }
     if (!push.targets.empty()) turn.outbox.push_back(to_owner(sender, push, turn));
   }
@@ -155,26 +157,40 @@ void Repairer::push_entries(OpId op) {
 void Repairer::check_push_acks(OpId op) {
   QuorumState& quorum = quorum_of(op);
   const OwnerMask holders = up_to_date_owners(quorum);
-  if (quorum.is_checking_removal()) {
-    if ((quorum.removal_check->contestants & ~holders) != 0 && !is_majority(holders, quorum.sets))
+  if (quorum.reads.is_checking_removal()) {
+    if ((quorum.reads.removal_check->contestants & ~holders) != 0 &&
+        !is_majority(holders, quorum.sets))
       return;
     // The push may have been accepted for a later write, which the responses do not have.
-    if (!quorum.mutation && !std::exchange(quorum.has_repeated_read, true))
+    if (!quorum.write && !std::exchange(quorum.client_read.has_repeated_read, true))
       return Reader(*this).begin_quorum_read(renew_id(op));
-    quorum.removal_check->holders = holders;
+    quorum.reads.removal_check->holders = holders;
     quorum.stage = Stage::kReadingQuorum;
-    quorum.senders = quorum.entry_holders = 0;
-    quorum.subkeys.clear();
-    quorum.acked_senders.clear();
+    quorum.push = {};
     return Reader(*this).merge_reads(renew_id(op));
   }
-  if (quorum.stage == Stage::kRepairingOwner && (holders & quorum.sets.bit(quorum.mutator)) != 0) {
+  if (quorum.stage == Stage::kRepairingOwner &&
+      (holders & quorum.sets.bit(quorum.write->mutator)) != 0) {
     // The mutation gets a new ID, so that a late acknowledgement of the push does not count for it.
-    return Writer(*this).send_mutation(renew_id(op));
+    return Writer(*this).write(renew_id(op), WriteStep::kExecute);
   }
   if (quorum.stage == Stage::kWritingBack && quorum.sets.has_quorum(holders, quorum.w)) {
-    Reader(*this).reply_to_read(op, quorum.reply);
+    if (quorum.write) return Writer(*this).write(op, WriteStep::kReply);
+    Reader(*this).read(op, ReadStep::kReply);
   }
+}
+
+// A sender may be down, and gossip may have delivered its data anyway, so every other round repeats
+// the read.
+void Repairer::retry_push(OpId op) {
+  QuorumState& quorum = quorum_of(op);
+  if (quorum.reads.responders == 0 ||
+      (quorum.retry_round % 2 != 0 && !turn.env.buggify(CoordinatorFaultPoint::kRepeatQuorumRead)))
+    return push_entries(op);
+  // The mutation has not been sent yet, so another owner may execute it instead.
+  if (quorum.stage == Stage::kRepairingOwner)
+    quorum.tried_owners |= quorum.sets.bit(quorum.write->mutator);
+  Reader(*this).begin_quorum_read(renew_id(op));
 }
 
 void Repairer::push_mutation(OpId op) {
@@ -186,19 +202,20 @@ void Repairer::push_mutation(OpId op) {
   push.shard = shared.shard;
   push.partition_version = quorum.sets.partition_version;
   push.placement = pending.placement;
-  push.dot = quorum.dot;
+  push.dot = quorum.write->dot;
   std::vector<NodeNumber> missing;
   for (const NodeNumber node : quorum.sets.nodes) {
-    if ((quorum.sets.bit(node) & quorum.sets.members & ~quorum.mutation_holders) == 0) continue;
+    if ((quorum.sets.bit(node) & quorum.sets.members & ~quorum.write->mutation_holders) == 0)
+      continue;
     // A push whose target is its own receiver sends no data. It only asks for an acknowledgement,
     // in case the owner has the mutation and its first acknowledgement was lost.
     push.targets = {node};
     turn.outbox.push_back(to_owner(node, push, turn));
-    if (node != quorum.mutator) missing.push_back(node);
+    if (node != quorum.write->mutator) missing.push_back(node);
   }
-  if (!missing.empty() && turn.configuration.is_member(quorum.mutator)) {
+  if (!missing.empty() && turn.configuration.is_member(quorum.write->mutator)) {
     push.targets = std::move(missing);
-    turn.outbox.push_back(to_owner(quorum.mutator, push, turn));
+    turn.outbox.push_back(to_owner(quorum.write->mutator, push, turn));
   }
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
 }
@@ -220,15 +237,15 @@ void Repairer::handle_ack(KeyAck ack) {
     case Stage::kMutating:
       // An acknowledgement can overtake the mutator's reply. `ignore_acks` is set if the owners
       // have changed since the mutation was sent, because it may then be for the old owners.
-      if (!quorum.ignore_acks) quorum.mutation_holders |= bit;
+      if (!quorum.write->ignore_acks) quorum.write->mutation_holders |= bit;
       return;
     case Stage::kCollecting:
-      quorum.mutation_holders |= bit;
-      return Writer(*this).check_write_quorum(ack.op);
+      quorum.write->mutation_holders |= bit;
+      return Writer(*this).write(ack.op, WriteStep::kReplicate);
     case Stage::kRepairingOwner:
     case Stage::kWritingBack: {
-      for (size_t i = 0; i < quorum.acked_senders.size(); ++i) {
-        if (bit == OwnerMask{1} << i) quorum.acked_senders[i] |= source;
+      for (size_t i = 0; i < quorum.push.acked_senders.size(); ++i) {
+        if (bit == OwnerMask{1} << i) quorum.push.acked_senders[i] |= source;
       }
       return check_push_acks(ack.op);
     }

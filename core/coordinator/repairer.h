@@ -15,7 +15,7 @@
 // push also conveys removals: it includes the range of dots that the sender has seen.
 //
 // Acknowledgements count only under the current partition version, which changes with the owners of
-// the partition (C11). Rules C1 to C38 are in docs/internals/membership.md.
+// the partition (C11).
 #pragma once
 
 #include "core/coordinator/component.h"
@@ -31,8 +31,10 @@ class Repairer : Component {
   // If a responder has a write that the merge has removed, and the request must not act on a loss,
   // begins a RemovalCheck and returns true. The check ends with another call of merge_reads().
   bool try_check_removals(OpId op, MergedResponses& merged);
-  // Asks QuorumState::senders to send their entries to the owners that are not up to date.
+  // Asks PushProgress::senders to send their entries to the owners that are not up to date.
   void push_entries(OpId op);
+  // Call when the stage kRepairingOwner or kWritingBack is overdue.
+  void retry_push(OpId op);
   // Queries each owner that has not acknowledged the mutation, and asks the executing owner to send
   // it to them.
   void push_mutation(OpId op);

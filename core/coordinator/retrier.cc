@@ -26,11 +26,8 @@ bool needs_retry_budget(const RequestState& pending) {
 
 // Whether a Redis request waits for an owner that has gone offline, which will never respond.
 bool has_lost_executor(const QuorumState& quorum, const Turn& turn) {
-  const bool is_waiting = quorum.stage == Stage::kMutating || quorum.stage == Stage::kReadingOne ||
-                          quorum.stage == Stage::kReadingQuorum;
-  return is_waiting && turn.peers.is_offline(quorum.home.executor()) &&
-         (quorum.stage == Stage::kMutating ||
-          (quorum.responders & quorum.sets.bit(quorum.home.executor())) == 0);
+  return (quorum.stage == Stage::kMutating || quorum.stage == Stage::kReadingOne) &&
+         turn.peers.is_offline(quorum.home.executor());
 }
 
 // Whether a read waits for a reservation although its bucket has turned out to have small values.
@@ -39,8 +36,8 @@ bool has_obsolete_estimate(const RequestState& pending, const ResponseSizes& siz
                            const Turn& turn) {
   if (!pending.awaits_bytes) return false;
   const QuorumState& quorum = *pending.quorum;
-  if (quorum.mutation &&
-      (!quorum.needs_read || payload_bytes(*quorum.mutation) > max_unreserved_bytes(turn)))
+  if (quorum.write && (!quorum.write->needs_read ||
+                       payload_bytes(quorum.write->mutation) > max_unreserved_bytes(turn)))
     return false;
   return quorum.retry_round == 0 && quorum.read.subkeys.empty() &&
          sizes.estimate(quorum.read, /*initial=*/1) == 0;
@@ -57,8 +54,8 @@ void Retrier::resume_with_bytes() {
     return fail(op, shared.concurrency.shed());
   }
   TransferControl::begin_transfer(*pending, bytes, turn);
-  if (pending->quorum->mutation) return Writer(*this).begin_mutation(op);
-  Reader(*this).restart_read(op);
+  if (pending->quorum->write) return Writer(*this).write(op, WriteStep::kChooseOwner);
+  Reader(*this).read(op, ReadStep::kQuery);
 }
 
 void Retrier::check_deadlines() {
@@ -132,8 +129,8 @@ void Retrier::retry(OpId op) {
   if (has_obsolete_estimate(*pending, shared.transfers.response_sizes(), turn)) {
     pending->awaits_bytes = false;
     ++pending->quorum->retry_round;
-    if (pending->quorum->mutation) return Writer(*this).begin_mutation(renew_id(op));
-    return Reader(*this).restart_read(renew_id(op));
+    if (pending->quorum->write) return Writer(*this).write(renew_id(op), WriteStep::kChooseOwner);
+    return Reader(*this).read(renew_id(op), ReadStep::kQuery);
   }
   if (pending->awaits_bytes) return fail(op, shared.concurrency.shed());
   if (needs_retry_budget(*pending) && !shared.concurrency.try_acquire_retry()) return;
@@ -141,57 +138,28 @@ void Retrier::retry(OpId op) {
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(++quorum.retry_round, turn);
   switch (quorum.stage) {
     case Stage::kReadingOne:
-      if (Reader(*this).try_retry_at_home(op)) return;
-      return quorum.responses.empty() ? Reader(*this).read_next_replica(op)
-                                      : Reader(*this).merge_reads(op);
     case Stage::kReadingQuorum:
-      if (Reader(*this).try_retry_at_home(op)) return;
-      if (quorum.wants_all_replicas && Reader(*this).try_merge_reads(op)) return;
-      // All replicas have responded, but the responses were insufficient. Read them again, because
-      // they may have received more data since.
-      if ((quorum.sets.members & ~quorum.responders) == 0)
-        return Reader(*this).begin_quorum_read(renew_id(op));
-      if (shared.concurrency.is_delayed_by_overload(quorum, turn)) return;
-      return Reader(*this).send_reads(op, ~quorum.responders);
+      return Reader(*this).retry(op);
     case Stage::kRepairingOwner:
-    case Stage::kWritingBack: {
-      // A sender may be down, and gossip may have delivered its data anyway, so every other round
-      // repeats the read.
-      if (quorum.responders == 0 || (quorum.retry_round % 2 != 0 &&
-                                     !turn.env.buggify(CoordinatorFaultPoint::kRepeatQuorumRead)))
-        return Repairer(*this).push_entries(op);
-      // The mutation has not been sent yet, so another owner may execute it instead.
-      if (quorum.stage == Stage::kRepairingOwner)
-        quorum.tried_owners |= quorum.sets.bit(quorum.mutator);
-      return Reader(*this).begin_quorum_read(renew_id(op));
-    }
+    case Stage::kWritingBack:
+      return Repairer(*this).retry_push(op);
     case Stage::kWaiting:
-      return Writer(*this).begin_mutation(renew_id(op));
     case Stage::kMutating:
-      // An idempotency key makes it safe to resend the mutation, but only to the same owner.
-      // Under overload, the reply is probably late rather than lost. A resend would add load, and
-      // would turn the owner's rejection into an unknown outcome.
-      if (!quorum.mutation->request_token.empty() && !shared.concurrency.is_overloaded(turn)) {
-        quorum.was_resent = true;
-        quorum.mutation->timeout_ms = pending->apply_timeout_ms(turn);
-        turn.outbox.push_back(to_owner(quorum.mutator, *quorum.mutation, turn));
-      }
-      return;
     case Stage::kCollecting:
-      return Repairer(*this).push_mutation(op);
+      return Writer(*this).retry(op);
   }
 }
 
 void Retrier::apply_configuration(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
-  const BucketId bucket = quorum.mutation ? quorum.mutation->bucket : quorum.read.bucket;
+  const BucketId bucket = quorum.write ? quorum.write->mutation.bucket : quorum.read.bucket;
   if (bucket != 0 && !turn.configuration.bucket(bucket)) {
     if (!pending.current_database(turn.configuration)) return fail_bucket_dropped(op);
     // A Redis write overlaps a flush. If it has a result, it took effect just before the flush.
     // Otherwise it moves to the new bucket, unless the old one executes it.
     if (quorum.stage == Stage::kCollecting ||
-        (quorum.stage == Stage::kWritingBack && !quorum.is_checking_removal()))
+        (quorum.stage == Stage::kWritingBack && !quorum.reads.is_checking_removal()))
       return finish(op, std::move(quorum.reply));
     if (quorum.stage != Stage::kMutating && !pending.awaits_bytes)
       return Writer(*this).restart_after_flush(op);
@@ -203,37 +171,13 @@ void Retrier::apply_configuration(OpId op) {
     quorum.sets.members = sets.members;
     return;
   }
-  const bool mutating = quorum.stage == Stage::kMutating;
   quorum.sets = sets;
   pending.raise_quorums(turn.configuration);
-  quorum.tried_owners = quorum.outvoted_owners = quorum.retry_round = 0;
+  quorum.tried_owners = quorum.reads.outvoted_owners = quorum.retry_round = 0;
   quorum.home.reset();
   if (pending.awaits_bytes) return;
-  if (quorum.stage == Stage::kReadingOne) quorum.clear_responses();
-  // The mutation may have been applied, so it keeps its ID and waits for the mutator's reply. Its
-  // acknowledgements are then collected again under the new version (C13).
-  if (mutating) {
-    quorum.ignore_acks = true;
-    quorum.mutation_holders = 0;
-    return;
-  }
-  op = renew_id(op);
-  switch (quorum_of(op).stage) {
-    case Stage::kReadingOne:
-      return Reader(*this).read_next_replica(op);
-    case Stage::kCollecting:
-      quorum_of(op).mutation_holders = 0;
-      return Repairer(*this).push_mutation(op);
-    case Stage::kWritingBack:
-      // A mutation does not read again: its write-back comes from the owner that executed it.
-      if (mutates(state_of(op).operation) && !quorum_of(op).is_checking_removal())
-        return Writer(*this).write_back_unmodified(op);
-      return Reader(*this).begin_quorum_read(op);
-    case Stage::kWaiting:
-      return Writer(*this).begin_mutation(op);
-    default:
-      return Reader(*this).begin_quorum_read(op);
-  }
+  if (quorum.write) return Writer(*this).adopt_new_owners(op);
+  Reader(*this).read(renew_id(op), ReadStep::kQuery);
 }
 
 // Requests on a dropped bucket fail. A mutation that was sent to an owner may have been applied,
@@ -241,7 +185,7 @@ void Retrier::apply_configuration(OpId op) {
 void Retrier::fail_bucket_dropped(OpId op) {
   const RequestState& pending = state_of(op);
   // The read overlaps a FLUSHDB, and takes effect right after it.
-  if (pending.quorum->redis_read)
+  if (!pending.quorum->read.program.empty())
     return finish(op, build_reply(pending, /*state=*/{}, /*has_more=*/false, /*last_subkey=*/{}));
   if (mutates(pending.operation) && pending.quorum->may_be_applied()) {
     return fail(op, ClientError{ErrorCode::kUnavailable, Outcome::kUnknown,

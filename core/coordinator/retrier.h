@@ -4,7 +4,7 @@
 // A retry depends on the request's Stage (state/request_state.h). The mutator is the owner that
 // executes a mutation, and a push asks one owner to send entries to others. renew_id() starts a new
 // attempt, which ignores the responses to earlier ones. To shed a request is to reject it because
-// of overload. Rules C1 to C38 are in docs/internals/membership.md.
+// of overload.
 #pragma once
 
 #include "core/coordinator/component.h"

@@ -1,7 +1,6 @@
 // The checks that a request must pass before it is sent to any replica. Each check_ function
 // returns the error for the client, or nullopt if the request may proceed. A causal context is the
 // signed record of the writes that a client has seen, which it may send with a request.
-// Rules C1 to C38 are in docs/internals/membership.md.
 #pragma once
 
 #include <memory>

@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "core/base/big_endian.h"
 #include "core/base/sort_unique.h"
 #include "core/cluster/config/ring.h"
 #include "core/coordinator/node_context.h"
 #include "core/coordinator/reader.h"
-#include "core/coordinator/redis_reader.h"
 #include "core/coordinator/repairer.h"
 #include "core/crdt/register.h"
 #include "core/crdt/set.h"
@@ -22,8 +22,21 @@ bool can_try_other_owner(ErrorCode code) {
          code == ErrorCode::kCorrupt || code == ErrorCode::kDiskFull;
 }
 
-// Returns the read of the entries that a mutation acts on. Without subkeys, it reads the whole key.
-KeyRead read_for_mutation(const KeyMutation& mutation, const Bucket& bucket, bool has_subkeys) {
+// Returns the sorted subkeys of the entries that a mutation acts on. Empty means the whole key.
+std::vector<std::string> dependencies(const KeyMutation& mutation, const Bucket& bucket,
+                                      const Turn& turn) {
+  const types::DataType& type = types::data_type(bucket);
+  if (type.layout().runs_programs) return {};
+  Selection selection = type.plan_write(mutation, {bucket, /*resume_after=*/std::nullopt,
+                                                   /*allows_blind_writes=*/false, turn.env.random})
+                            .selection;
+  if (!selection.members.empty() && bucket.has_expiry_entries())
+    selection.members.insert(selection.members.begin(), crdt::meta_subkey());
+  return std::move(selection.members);
+}
+
+// Returns the read of the entries that a mutation acts on.
+KeyRead read_for_mutation(const KeyMutation& mutation, const Bucket& bucket, const Turn& turn) {
   KeyRead read;
   read.shard = mutation.shard;
   read.placement = mutation.placement;
@@ -31,7 +44,7 @@ KeyRead read_for_mutation(const KeyMutation& mutation, const Bucket& bucket, boo
   read.key_hash = mutation.key_hash;
   read.key = mutation.key;
   read.now_ms = mutation.now_ms;
-  if (has_subkeys) read.subkeys = types::data_type(bucket).dependencies(mutation, bucket);
+  read.subkeys = dependencies(mutation, bucket, turn);
   return read;
 }
 
@@ -39,39 +52,45 @@ bool is_entry_present(BucketType type, const KeyState& state, const std::string&
   const crdt::Entry* entry = state.find(subkey);
   if (!entry) return false;
   if (subkey == crdt::meta_subkey()) return !entry->live.empty();
-  return types::data_type(type).is_visible(subkey, *entry, /*now_ms=*/0);
+  return types::data_type(type).is_visible({{KeyEntry{subkey, state.share(subkey)}}}, /*now_ms=*/0);
 }
 
 // Returns the entries that the reply makes a claim about although the mutation's dot does not touch
 // them. For a no-op, these are all entries of the request.
 std::vector<std::string> unmodified_subkeys(const RequestState& pending, const Turn& turn) {
   const QuorumState& quorum = *pending.quorum;
-  if (quorum.is_applied()) return quorum.write_back_always;
-  const KeyMutation& mutation = *quorum.mutation;
+  if (quorum.is_applied()) return quorum.write->write_back_always;
+  const KeyMutation& mutation = quorum.write->mutation;
   if (pending.has_single_entry()) return {std::string(crdt::kRegisterSubkey)};
-  if (mutation.operation == Operation::kDelete || is_redis(mutation.operation))
-    return quorum.write_back_if_no_op;
+  if (mutation.operation == Operation::kDelete) return quorum.write->write_back_if_no_op;
   const Bucket* bucket = turn.configuration.bucket(mutation.bucket);
   if (!bucket) return {};
-  return types::data_type(*bucket).dependencies(mutation, *bucket);
+  return dependencies(mutation, *bucket, turn);
 }
 
-}  // namespace
+// Clients choose idempotency keys independently, so each user has its own in each bucket (D17).
+std::string scoped_request_token(const ClientRequest& request, BucketId bucket) {
+  std::string token;
+  append_big_endian(token, request.user);
+  append_big_endian(token, bucket);
+  return token + request.request_token;
+}
 
+// Returns the initial state for a mutation that involves other replicas.
 Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint8_t w,
                                bool read_first, const Turn& turn) {
   Box<QuorumState> box = Box<QuorumState>::make();
   QuorumState& quorum = *box;
-  quorum.mutation = Box<KeyMutation>(std::move(planned));
-  const KeyMutation& mutation = *quorum.mutation;
+  quorum.write = Box<WriteState>::make();
+  quorum.write->mutation = std::move(planned);
+  const KeyMutation& mutation = quorum.write->mutation;
   quorum.sets = OwnerSets::of(turn.configuration, mutation.placement, turn.site.id);
   quorum.w = w;
-  quorum.needs_read = read_first;
+  quorum.write->needs_read = read_first;
   quorum.responses_needed = bucket.config.read_quorum;
   if (mutation.home_role != HomeRole::kNone) quorum.home = HomeRoute::required();
-  quorum.read =
-      read_for_mutation(mutation, bucket, /*has_subkeys=*/read_first || !bucket.is_redis());
-  if (types::data_type(bucket).layout() == types::Layout::kCollection &&
+  quorum.read = read_for_mutation(mutation, bucket, turn);
+  if (!types::data_type(bucket).layout().is_single_entry() &&
       mutation.operation == Operation::kDelete) {
     // If nothing is left to delete, W owners must agree on that. W owners are read, because an
     // owner that has removed an entry no longer knows its subkey.
@@ -80,10 +99,155 @@ Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint
   return box;
 }
 
+// Lets the executor of a program obtain the quorums itself if they overlap (H7). Returns the write
+// quorum that is left to the coordinator: `w` or 1.
+uint8_t delegate_quorums(const Bucket& bucket, uint8_t w, KeyMutation& mutation,
+                         RequestState& pending, const Turn& turn) {
+  const bool is_sole = w == 1 && is_sole_owner(mutation.placement, turn);
+  mutation.quorums =
+      is_strict(bucket) && !is_sole ? owner_quorums(bucket, /*r=*/0) : OwnerQuorums{};
+  if (mutation.quorums.write == 0) return w;
+  pending.quorum_bucket = 0;  // the executor adopts raised quorums itself
+  return 1;
+}
+
+}  // namespace
+
 uint64_t payload_bytes(const KeyMutation& mutation) {
   uint64_t bytes = mutation.value.size();
   for (const std::string& element : mutation.elements) bytes += element.size();
   return bytes;
+}
+
+void Writer::start(AdmittedRequest&& request, const Bucket& bucket) {
+  const types::DataType& type = types::data_type(bucket);
+  KeyMutation mutation;
+  if (std::optional<ClientError> error = parse_context(request, turn, &mutation.causal_context))
+    return reject(request, *std::move(error));
+  mutation.bucket = bucket.id;
+  mutation.key_hash = cluster::ring_hash(bucket.id, request.key);
+  mutation.placement = placement_of(bucket, request.key, mutation.key_hash, turn.configuration);
+  if (std::optional<ClientError> error = check_mutation(request, bucket, mutation, turn))
+    return reject(request, *std::move(error));
+  RequestState pending = make_key_state(request, bucket, mutation.placement);
+  mutation.partition_version = pending.partition_version;
+  mutation.shard = shared.shard;
+  mutation.operation = request.operation;
+  mutation.key = std::move(request.key);
+  mutation.value = std::move(request.value);
+  mutation.parsed = std::move(request.parsed);
+  mutation.elements = std::move(request.elements);
+  mutation.amount = request.amount;
+  mutation.is_resp3 = request.is_resp3;
+  if (needs_home(request)) {
+    mutation.home_role = HomeRole::kHome;
+    pending.database = bucket.config.name;
+  }
+  mutation.expires_at_ms = request.expires_at_ms;
+  if (!request.request_token.empty())
+    mutation.request_token = scoped_request_token(request, bucket.id);
+  if (can_expire(bucket)) mutation.now_ms = shared.hlc.tick(turn.env.clock.now()).ms();
+
+  const uint8_t w =
+      delegate_quorums(bucket, uint8_t(request.w == 0 ? bucket.config.write_quorum : request.w),
+                       mutation, pending, turn);
+  const bool sole = w == 1 && is_sole_owner(mutation.placement, turn);
+  const bool is_dependent =
+      !type.layout().runs_programs && type.traits(mutation, bucket).depends_on_state;
+  // The executing owner must act on the state of a read quorum (C16), unless it is the only owner.
+  const bool read_first = !sole && is_dependent && is_strict(bucket);
+  mutation.uses_node_context = is_dependent && uses_node_context(bucket, turn);
+  mutation.checks_node_context = mutation.uses_node_context && !pending.has_single_entry();
+  // A mutation with a context or an idempotency key may need another owner: one that has seen every
+  // dot of the context, or the one that is responsible for idempotency keys (D17).
+  const bool any_owner = sole || (!mutation.causal_context && mutation.request_token.empty());
+  // A large value needs a reservation, because it will be replicated.
+  const bool is_large = !sole && payload_bytes(mutation) > max_unreserved_bytes(turn);
+  // The direct path: the local vnode's reply completes the request.
+  const bool is_local =
+      needs_home(request)
+          ? turn.configuration.home(mutation.placement, turn.site.id).node == turn.node
+          : any_owner && !should_avoid_local(mutation.placement);
+  const uint8_t r = read_first ? bucket.config.read_quorum : mutation.quorums.read;
+  if (w == 1 && r == 0 && !is_large && is_local && is_local_quorum(mutation.placement, turn)) {
+    mutation.timeout_ms = pending.apply_timeout_ms(turn);
+    mutation.op = shared.requests.insert(std::move(pending));
+    const ActorId to{ActorKind::kVnode, 0, mutation.placement};
+    turn.outbox.push_back(Envelope{to, std::move(mutation)});
+    return;
+  }
+  pending.quorum = plan_mutation(std::move(mutation), bucket, w, read_first, turn);
+  if (r != 0) {
+    const uint8_t needed = read_first ? pending.quorum->responses_needed : r;
+    if (std::optional<ClientError> error = check_replica_count(needed, pending.quorum->sets, turn))
+      return reject(request, *std::move(error));
+  }
+  write(shared.requests.insert(std::move(pending)), WriteStep::kChooseOwner);
+}
+
+// The function is re-entered at `step` after each wait.
+void Writer::write(OpId op, WriteStep step, const MergedResponses* merged) {
+  QuorumState& quorum = quorum_of(op);
+  switch (step) {
+    case WriteStep::kChooseOwner:
+      // 1. Choose the mutator, and reserve the bytes of a large value.
+      if (!try_begin_attempt(op)) return;
+      // 2. If the mutation depends on the key's state, read that from a quorum (C16, D19).
+      if (quorum.write->needs_read) return Reader(*this).begin_quorum_read(op);
+      [[fallthrough]];
+    case WriteStep::kRepairOwner:
+      // 3. Have the entries that the mutator lacks pushed to it.
+      if (merged && !try_confirm_mutator(op, *merged)) return;
+      [[fallthrough]];
+    case WriteStep::kExecute:
+      // 4. The mutator executes the mutation, and replicates it. A rejection leads back to step 1.
+      return send_mutation(op);
+    case WriteStep::kReplicate:
+      // 5. Wait until W owners have stored the mutation (C13). A no-op has nothing to replicate.
+      if (quorum.is_applied() && !quorum.sets.has_quorum(quorum.write->mutation_holders, quorum.w))
+        return;
+      [[fallthrough]];
+    case WriteStep::kWriteBack:
+      // 6. Copy to W owners the entries that the reply depends on but the mutation did not change.
+      if (try_write_back_unmodified(op)) return;
+      [[fallthrough]];
+    case WriteStep::kReply:
+      return finish(op, std::move(quorum.reply));
+  }
+}
+
+void Writer::retry(OpId op) {
+  RequestState& pending = state_of(op);
+  QuorumState& quorum = *pending.quorum;
+  if (quorum.stage == Stage::kWaiting) return write(renew_id(op), WriteStep::kChooseOwner);
+  if (quorum.stage == Stage::kCollecting) return Repairer(*this).push_mutation(op);
+  // An idempotency key makes it safe to resend the mutation, but only to the same owner.
+  // Under overload, the reply is probably late rather than lost. A resend would add load, and
+  // would turn the owner's rejection into an unknown outcome.
+  if (!quorum.write->mutation.request_token.empty() && !shared.concurrency.is_overloaded(turn)) {
+    quorum.write->was_resent = true;
+    quorum.write->mutation.timeout_ms = pending.apply_timeout_ms(turn);
+    turn.outbox.push_back(to_owner(quorum.write->mutator, quorum.write->mutation, turn));
+  }
+}
+
+// A mutation that was sent may have been applied, so it keeps its ID and waits for the mutator's
+// reply. Its acknowledgements are then collected again under the new version (C13).
+void Writer::adopt_new_owners(OpId op) {
+  QuorumState& quorum = quorum_of(op);
+  if (quorum.stage == Stage::kMutating) {
+    quorum.write->ignore_acks = true;
+    quorum.write->mutation_holders = 0;
+  } else if (quorum.stage == Stage::kCollecting) {
+    quorum.write->mutation_holders = 0;
+    Repairer(*this).push_mutation(renew_id(op));
+  } else if (quorum.stage == Stage::kWritingBack && !quorum.reads.is_checking_removal()) {
+    write(renew_id(op), WriteStep::kWriteBack);
+  } else if (quorum.stage == Stage::kWaiting) {
+    write(renew_id(op), WriteStep::kChooseOwner);
+  } else {
+    Reader(*this).begin_quorum_read(renew_id(op));
+  }
 }
 
 // Returns the owner that will execute the mutation, or 0 if none is available. Only one owner
@@ -91,7 +255,7 @@ uint64_t payload_bytes(const KeyMutation& mutation) {
 NodeNumber Writer::choose_mutator(RequestState& pending) const {
   QuorumState& quorum = *pending.quorum;
   if (quorum.home.is_required()) return quorum.home.choose(quorum.sets, pending.placement, turn);
-  if (quorum.mutation->request_token.empty()) {
+  if (quorum.write->mutation.request_token.empty()) {
     return choose_replica(quorum.sets, quorum.sets.owners, quorum.tried_owners,
                           should_avoid_local(pending.placement), turn);
   }
@@ -99,29 +263,31 @@ NodeNumber Writer::choose_mutator(RequestState& pending) const {
   return turn.peers.is_suspected(node) ? 0 : node;
 }
 
-void Writer::begin_mutation(OpId op) {
+// Returns false if the mutation must wait, or has failed.
+bool Writer::try_begin_attempt(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
   if (quorum.awaits_handoff()) {
     quorum.stage = Stage::kWaiting;
-    quorum.retry_us = UINT64_MAX;  // apply_configuration() resumes the request
-    return;
+    quorum.retry_us = UINT64_MAX;  // adopt_new_owners() resumes the request
+    return false;
   }
-  quorum.mutator = choose_mutator(pending);
-  if (quorum.mutator == 0) return wait_for_owner(op);
-  const uint64_t bytes = payload_bytes(*quorum.mutation);
-  if (bytes > pending.reserved_bytes &&
-      (bytes > max_unreserved_bytes(turn) ||
-       turn.env.buggify(CoordinatorFaultPoint::kForceByteReservation)))
-    return wait_for_bytes(op, bytes);
-  if (quorum.needs_read) {
-    Reader(*this).begin_quorum_read(op);
+  quorum.write->mutator = choose_mutator(pending);
+  const uint64_t bytes = payload_bytes(quorum.write->mutation);
+  if (quorum.write->mutator == 0) {
+    wait_for_owner(op);
+  } else if (bytes > pending.reserved_bytes &&
+             (bytes > max_unreserved_bytes(turn) ||
+              turn.env.buggify(CoordinatorFaultPoint::kForceByteReservation))) {
+    wait_for_bytes(op, bytes);
   } else {
-    send_mutation(op);
+    return true;
   }
+  return false;
 }
 
-void Writer::prepare_mutation(OpId op, const MergedResponses& merged) {
+// Returns true if the mutator has all merged entries. Otherwise starts a push, or another attempt.
+bool Writer::try_confirm_mutator(OpId op, const MergedResponses& merged) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
   // The meta entry holds the expiration time of a set or counter.
@@ -131,37 +297,38 @@ void Writer::prepare_mutation(OpId op, const MergedResponses& merged) {
     if (crdt::is_expired_at(*meta, now_ms)) {
       // The mutation first purges the expired key, so its owner needs all entries of the key.
       quorum.read.subkeys.clear();
-      return Reader(*this).begin_quorum_read(renew_id(op));
+      Reader(*this).begin_quorum_read(renew_id(op));
+      return false;
     }
   }
-  quorum.mutator = choose_mutator(pending);
-  const OwnerMask mutator = quorum.sets.bit(quorum.mutator);
-  if (mutator == 0) return wait_for_owner(op);
-  if (pending.type == BucketType::kRedis) attach_read_result(quorum, *merged.state);
+  quorum.write->mutator = choose_mutator(pending);
+  const OwnerMask mutator = quorum.sets.bit(quorum.write->mutator);
+  if (mutator == 0) {
+    wait_for_owner(op);
+    return false;
+  }
   // Collect the entries that the mutator lacks (`subkeys`), and those that must reach W owners
   // after the mutation: if it is a no-op, or always, because its delta might not remove them.
-  quorum.entry_holders = quorum.responders;
+  quorum.push.entry_holders = quorum.reads.responders;
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
     if (pending.operation == Operation::kDelete && !pending.has_single_entry()) {
-      quorum.write_back_if_no_op.push_back(entry.subkey);
+      quorum.write->write_back_if_no_op.push_back(entry.subkey);
       const bool held = is_entry_present(pending.type, *merged.state, entry.subkey)
                             ? (entry.holders & mutator) != 0
                             : quorum.sets.has_quorum(entry.holders, quorum.w);
-      if (!held) quorum.write_back_always.push_back(entry.subkey);
-    }
-    if (pending.type == BucketType::kRedis && !quorum.sets.has_quorum(entry.holders, quorum.w)) {
-      quorum.write_back_if_no_op.push_back(entry.subkey);
-      if (!merged.state->find(entry.subkey)) quorum.write_back_always.push_back(entry.subkey);
+      if (!held) quorum.write->write_back_always.push_back(entry.subkey);
     }
     if ((entry.holders & mutator) != 0) continue;
-    quorum.entry_holders &= entry.holders;
-    quorum.subkeys.push_back(entry.subkey);
+    quorum.push.entry_holders &= entry.holders;
+    quorum.push.subkeys.push_back(entry.subkey);
   }
-  if (quorum.subkeys.empty()) return send_mutation(op);
+  if (quorum.push.subkeys.empty()) return true;
   quorum.stage = Stage::kRepairingOwner;
-  quorum.senders = quorum.entry_holders != 0 ? pick_owner(quorum.entry_holders, quorum.sets, turn)
-                                             : quorum.responders;
+  quorum.push.senders = quorum.push.entry_holders != 0
+                            ? pick_owner(quorum.push.entry_holders, quorum.sets, turn)
+                            : quorum.reads.responders;
   Repairer(*this).push_entries(op);
+  return false;
 }
 
 // No owner accepted the mutation. Retries after a delay, for a limited number of rounds. A Redis
@@ -173,7 +340,7 @@ void Writer::wait_for_owner(OpId op) {
     quorum.retry_us = 0;
     return;
   }
-  if (!quorum.mutation->request_token.empty() && !quorum.error) {
+  if (!quorum.write->mutation.request_token.empty() && !quorum.error) {
     return fail(op, rejected(ErrorCode::kUnavailable,
                              "the replica responsible for this idempotency key is unreachable",
                              "retry later with the same idempotency key"));
@@ -195,31 +362,35 @@ void Writer::send_mutation(OpId op) {
   }
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
-  if (!turn.configuration.bucket(quorum.mutation->bucket)) return restart_after_flush(op);
-  if (const uint64_t bytes = quorum.mutation->value.size(); bytes > max_unreserved_bytes(turn))
+  if (!turn.configuration.bucket(quorum.write->mutation.bucket)) return restart_after_flush(op);
+  if (const uint64_t bytes = quorum.write->mutation.value.size();
+      bytes > max_unreserved_bytes(turn))
     shared.transfers.response_sizes().record(quorum.read, bytes, max_unreserved_bytes(turn));
   VORDB_ASSERT(!quorum.may_be_applied(), "a mutation must be executed at most once (C13)");
-  VORDB_ASSERT((quorum.sets.bit(quorum.mutator) & quorum.sets.owners) != 0,
+  VORDB_ASSERT((quorum.sets.bit(quorum.write->mutator) & quorum.sets.owners) != 0,
                "only a current owner may execute a mutation (C21)");
-  VORDB_ASSERT(!quorum.needs_read || quorum.stage == Stage::kReadingQuorum ||
+  VORDB_ASSERT(!quorum.write->needs_read || quorum.stage == Stage::kReadingQuorum ||
                    quorum.stage == Stage::kRepairingOwner,
                "a state-dependent mutation must follow its read (C16)");
   quorum.stage = Stage::kMutating;
-  quorum.ignore_acks = false;
-  quorum.entry_holders = quorum.mutation_holders = 0;
-  pending.partition_version = quorum.mutation->partition_version = quorum.sets.partition_version;
-  quorum.mutation->op = op;
-  quorum.mutation->home_role = quorum.home.role();
-  quorum.mutation->timeout_ms = pending.apply_timeout_ms(turn);
+  quorum.write->ignore_acks = false;
+  quorum.push.entry_holders = quorum.write->mutation_holders = 0;
+  pending.partition_version = quorum.write->mutation.partition_version =
+      quorum.sets.partition_version;
+  quorum.write->mutation.op = op;
+  quorum.write->mutation.home_role = quorum.home.role();
+  quorum.write->mutation.timeout_ms = pending.apply_timeout_ms(turn);
   // A large write keeps its byte reservation until the other owners acknowledge it, even if W is 1.
-  quorum.mutation->wants_acks = pending.reserved_bytes > max_unreserved_bytes(turn) ||
-                                !quorum.sets.has_quorum(quorum.sets.bit(quorum.mutator), quorum.w);
-  const bool idempotent = !quorum.mutation->request_token.empty();
+  quorum.write->mutation.wants_acks =
+      pending.reserved_bytes > max_unreserved_bytes(turn) ||
+      !quorum.sets.has_quorum(quorum.sets.bit(quorum.write->mutator), quorum.w);
+  const bool idempotent = !quorum.write->mutation.request_token.empty();
   quorum.retry_us =
       idempotent ? turn.env.clock.monotonic_us() + retry_delay_us(0, turn) : UINT64_MAX;
-  if (quorum.mutator != turn.node && turn.env.buggify(CoordinatorFaultPoint::kDuplicateMutation))
-    turn.outbox.push_back(to_owner(quorum.mutator, *quorum.mutation, turn));
-  turn.outbox.push_back(to_owner(quorum.mutator, *quorum.mutation, turn));
+  if (quorum.write->mutator != turn.node &&
+      turn.env.buggify(CoordinatorFaultPoint::kDuplicateMutation))
+    turn.outbox.push_back(to_owner(quorum.write->mutator, quorum.write->mutation, turn));
+  turn.outbox.push_back(to_owner(quorum.write->mutator, quorum.write->mutation, turn));
 }
 
 // A flush replaces the bucket with an empty one of the same name and another ID.
@@ -227,15 +398,14 @@ void Writer::restart_after_flush(OpId op) {
   RequestState& pending = state_of(op);
   const Bucket* bucket = pending.current_database(turn.configuration);
   if (!bucket) return fail(op, bucket_deleted());
-  KeyMutation mutation = std::move(*pending.quorum->mutation);
+  KeyMutation mutation = std::move(pending.quorum->write->mutation);
   mutation.bucket = pending.quorum_bucket = bucket->id;
   mutation.key_hash = cluster::ring_hash(bucket->id, mutation.key);
   mutation.placement = pending.placement =
       placement_of(*bucket, mutation.key, mutation.key_hash, turn.configuration);
-  mutation.causal_context = nullptr;
-  pending.quorum = plan_mutation(std::move(mutation), *bucket, bucket->config.write_quorum,
-                                 /*read_first=*/is_strict(*bucket), turn);
-  begin_mutation(renew_id(op));
+  const uint8_t w = delegate_quorums(*bucket, bucket->config.write_quorum, mutation, pending, turn);
+  pending.quorum = plan_mutation(std::move(mutation), *bucket, w, /*read_first=*/false, turn);
+  write(renew_id(op), WriteStep::kChooseOwner);
 }
 
 void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
@@ -245,7 +415,7 @@ void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
   const NodeNumber node = node_or_self(reply.node, turn);
   if (reply.is_in_progress) {  // a mutation in several steps restarts its timeout
     if (mutates(pending->operation) &&
-        node == (pending->quorum ? pending->quorum->mutator : turn.node))
+        node == (pending->quorum ? pending->quorum->mutator() : turn.node))
       pending->deadline_us = turn.env.clock.monotonic_us() + timeout_us(pending->operation, turn);
     return;
   }
@@ -255,7 +425,7 @@ void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
     return;
   }
   QuorumState& quorum = *pending->quorum;
-  if (quorum.stage != Stage::kMutating || node != quorum.mutator) return;
+  if (quorum.stage != Stage::kMutating || node != quorum.write->mutator) return;
   pending->timer.record_event(node == turn.node, turn);
   OpId op = reply.op;
   if (reply.error) return handle_rejection(std::move(reply));
@@ -263,26 +433,21 @@ void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
   quorum.reply.timestamp_ms = reply.timestamp_ms;
   quorum.reply.context = std::move(reply.context);
   quorum.reply.value = std::move(reply.result);
-  quorum.dot = reply.dot;
+  quorum.write->dot = reply.dot;
   // The write has taken effect just before a flush, so nothing is left to replicate.
-  if (!pending->database.empty() && !turn.configuration.bucket(quorum.mutation->bucket))
+  if (!pending->database.empty() && !turn.configuration.bucket(quorum.write->mutation.bucket))
     return finish(op, std::move(quorum.reply));
   if (node != turn.node) NodeContextTracker(*this).observe_mutation(*pending);
-  if (!reply.has_version_changed && !quorum.ignore_acks)
-    quorum.mutation_holders |= quorum.sets.bit(node);
-  if (!quorum.is_applied()) {
-    std::vector<std::string>& subkeys = quorum.write_back_if_no_op;
-    subkeys.insert(subkeys.end(), reply.unconfirmed_subkeys.begin(),
-                   reply.unconfirmed_subkeys.end());
-    sort_unique(subkeys);
-    return write_back_unmodified(op);
-  }
+  if (!reply.has_version_changed && !quorum.write->ignore_acks)
+    quorum.write->mutation_holders |= quorum.sets.bit(node);
+  if (!quorum.is_applied()) return write(op, WriteStep::kWriteBack);
   quorum.stage = Stage::kCollecting;
   quorum.retry_round = 0;
   // If the owners have changed in the meantime, the acknowledgements are collected again (C13).
-  if (std::exchange(quorum.ignore_acks, false)) return Repairer(*this).push_mutation(renew_id(op));
+  if (std::exchange(quorum.write->ignore_acks, false))
+    return Repairer(*this).push_mutation(renew_id(op));
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(0, turn);
-  check_write_quorum(op);
+  write(op, WriteStep::kReplicate);
 }
 
 void Writer::handle_rejection(KeyMutationReply&& reply) {
@@ -300,21 +465,21 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
   quorum.error = std::move(error);
   quorum.stage = Stage::kWaiting;
   if (quorum.home.is_required()) {
-    if (!quorum.home.record_rejection(quorum.sets, quorum.mutator, *quorum.error))
+    if (!quorum.home.record_rejection(quorum.sets, quorum.write->mutator, *quorum.error))
       return wait_for_owner(op);
     if (quorum.home.have_all_failed(quorum.sets)) return fail(op, *quorum.error);
-    return begin_mutation(renew_id(op));
+    return write(renew_id(op), WriteStep::kChooseOwner);
   }
   // With `needs_read`, the owner may lack writes that this node has shown to clients (D19).
-  if (try_plan_read_first(quorum, reply)) return begin_mutation(renew_id(op));
+  if (try_plan_read_first(quorum, reply)) return write(renew_id(op), WriteStep::kChooseOwner);
   if (reply.needs_read) {
     // An attempt on a suspected owner would turn the rejection into an unknown outcome.
     quorum.tried_owners |= suspected_replicas(quorum.sets, turn);
     quorum.error->message = kUnreachableWritesMessage;
   }
-  if (!quorum.mutation->request_token.empty()) return wait_for_owner(op);
-  quorum.tried_owners |= quorum.sets.bit(quorum.mutator);
-  begin_mutation(renew_id(op));
+  if (!quorum.write->mutation.request_token.empty()) return wait_for_owner(op);
+  quorum.tried_owners |= quorum.sets.bit(quorum.write->mutator);
+  write(renew_id(op), WriteStep::kChooseOwner);
 }
 
 // Handles the reply to a W=1 mutation that was sent directly to the local vnode.
@@ -331,7 +496,7 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
       pending.quorum =
           plan_mutation(std::move(*reply.mutation), *bucket, /*w=*/1, /*read_first=*/false, turn);
       pending.raise_quorums(turn.configuration);
-      if (pending.quorum->home.is_required()) pending.quorum->mutator = turn.node;
+      if (pending.quorum->home.is_required()) pending.quorum->write->mutator = turn.node;
       reply.mutation = {};
       return handle_rejection(std::move(reply));
     }
@@ -356,47 +521,45 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
   QuorumState quorum;
   quorum.stage = Stage::kCollecting;
   quorum.sets = OwnerSets::of(turn.configuration, pending.placement, turn.site.id);
-  quorum.mutator = turn.node;
-  quorum.dot = reply.dot;
+  quorum.write = Box<WriteState>::make();
+  quorum.write->mutator = turn.node;
+  quorum.write->dot = reply.dot;
   quorum.reply = std::move(out);
   pending.quorum = Box<QuorumState>(std::move(quorum));
   pending.raise_quorums(turn.configuration);
   Repairer(*this).push_mutation(renew_id(op));
 }
 
-void Writer::check_write_quorum(OpId op) {
-  QuorumState& quorum = quorum_of(op);
-  if (quorum.sets.has_quorum(quorum.mutation_holders, quorum.w)) write_back_unmodified(op);
-}
-
 // With W > 1, the reply also vouches for state that the owner observed without changing it, such as
 // the absence of an element. W owners must hold that state, and no dot replicates it, so it is
 // pushed to them like the write-back of a read. (If W+R <= N, an entirely empty set or counter has
 // no entry to push. The reply then means only that this owner had nothing to delete.)
-void Writer::write_back_unmodified(OpId op) {
+// Returns false if the reply needs no write-back.
+bool Writer::try_write_back_unmodified(OpId op) {
   RequestState* pending = shared.requests.find(op);
   QuorumState* quorum = &*pending->quorum;
   VORDB_ASSERT(quorum->stage != Stage::kCollecting ||
-                   quorum->sets.has_quorum(quorum->mutation_holders, quorum->w),
+                   quorum->sets.has_quorum(quorum->write->mutation_holders, quorum->w),
                "a write must be on W owners of each set before its reply (C13)");
-  quorum->subkeys = unmodified_subkeys(*pending, turn);
-  if (quorum->w <= 1 || quorum->subkeys.empty()) return finish(op, std::move(quorum->reply));
-  const OwnerMask mutator = quorum->sets.bit(quorum->mutator) & quorum->sets.members;
+  quorum->push.subkeys = unmodified_subkeys(*pending, turn);
+  if (quorum->w <= 1 || quorum->push.subkeys.empty()) return false;
+  const OwnerMask mutator = quorum->sets.bit(quorum->write->mutator) & quorum->sets.members;
   if (mutator == 0) {
-    return fail(op,
-                rejected(ErrorCode::kUnavailable, "the owners of the key are changing", "retry"));
+    fail(op, rejected(ErrorCode::kUnavailable, "the owners of the key are changing", "retry"));
+    return true;
   }
-  const OwnerMask held = std::exchange(quorum->mutation_holders, 0) & mutator;
+  const OwnerMask held = std::exchange(quorum->write->mutation_holders, 0) & mutator;
   op = renew_id(op);
   quorum = &quorum_of(op);
   quorum->stage = Stage::kWritingBack;
-  quorum->ignore_acks = false;
-  quorum->responders = 0;  // there is no read to repeat
-  quorum->acked_senders.clear();
-  quorum->entry_holders = held;
-  quorum->senders = mutator;
+  quorum->write->ignore_acks = false;
+  quorum->reads.responders = 0;  // there is no read to repeat
+  quorum->push.acked_senders.clear();
+  quorum->push.entry_holders = held;
+  quorum->push.senders = mutator;
   quorum->retry_round = 0;
   Repairer(*this).push_entries(op);
+  return true;
 }
 
 }  // namespace vordb::coordinator

@@ -7,43 +7,47 @@
 // tried. A mutation without a reply may have been applied, so no other owner is tried. It is resent
 // only if it has an idempotency key (`request_token`), and only to the same owner, which detects
 // the duplicate. For a Redis command, a HomeRoute chooses the owners instead (home_route.h).
-// Rules C1 to C38 are in docs/internals/membership.md, and the D and I rules in replication.md.
 #pragma once
 
 #include "core/coordinator/component.h"
 
 namespace vordb::coordinator {
 
+// The points at which a mutation continues after a wait. See Writer::write().
+enum class WriteStep { kChooseOwner, kRepairOwner, kExecute, kReplicate, kWriteBack, kReply };
+
 class Writer : Component {
  public:
   explicit Writer(const Component& parent) : Component(parent) {}
 
-  // Chooses the executing owner, and sends it the mutation or starts the read that precedes it.
-  void begin_mutation(OpId op);
-  // Continues after that read. It first repairs the executing owner if that lacks merged entries.
-  void prepare_mutation(OpId op, const MergedResponses& merged);
-  // Sends the mutation to the chosen mutator.
-  void send_mutation(OpId op);
+  // Checks and starts a mutation. If the local vnode's reply alone completes it, it is sent there
+  // without a QuorumState, and gets one only if that vnode rejects it or the owners change.
+  void start(AdmittedRequest&& request, const Bucket& bucket);
+  // Runs the stages of a mutation from `step` until it must wait. kRepairOwner needs `merged`, the
+  // result of the quorum read.
+  void write(OpId op, WriteStep step, const MergedResponses* merged = nullptr);
+
+  // ---- events
+
   // Handles the mutator's result, rejection or progress report.
   void handle_mutation_reply(KeyMutationReply&& reply);
-  // Continues with write_back_unmodified() if W owners have stored the mutation.
-  void check_write_quorum(OpId op);
-  // Copies to W owners the entries that the reply depends on but the mutation did not change, and
-  // completes the request.
-  void write_back_unmodified(OpId op);
+  // Call when the stage kWaiting, kMutating or kCollecting is overdue.
+  void retry(OpId op);
+  // Call when QuorumState::sets has a new partition version (C11).
+  void adopt_new_owners(OpId op);
   // Starts a mutation whose bucket is gone again in the bucket that has replaced it, or fails it.
   void restart_after_flush(OpId op);
 
  private:
   NodeNumber choose_mutator(RequestState& pending) const;
+  bool try_begin_attempt(OpId op);
+  bool try_confirm_mutator(OpId op, const MergedResponses& merged);
+  void send_mutation(OpId op);
+  bool try_write_back_unmodified(OpId op);
   void wait_for_owner(OpId op);
   void handle_rejection(KeyMutationReply&& reply);
   void handle_local_reply(KeyMutationReply&& reply);
 };
-
-// Returns the initial state for a mutation that involves other replicas. The state owns `planned`.
-Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint8_t w,
-                               bool read_first, const Turn& turn);
 
 // The total size of the value and the elements.
 uint64_t payload_bytes(const KeyMutation& mutation);

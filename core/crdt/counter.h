@@ -6,7 +6,6 @@
 //
 // An entry that was dropped and is written again starts a new counter epoch, with totals from zero.
 // A baseline applies only to the totals of its own counter epoch.
-// Labels such as D13 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

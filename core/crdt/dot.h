@@ -1,7 +1,6 @@
 // Dots: unique identifiers of mutations, each a replica ID and a counter. A vnode gets a new
 // replica ID whenever it starts, so no dot is issued twice, even after a crash, a lost log tail, a
 // restored backup or a cloned disk (D7).
-// Labels such as D7 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <compare>

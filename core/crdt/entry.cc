@@ -10,12 +10,6 @@ namespace vordb::crdt {
 
 namespace {
 
-// The first byte of a subkey. A register's subkey is empty. Meta sorts first, so that a scan reads
-// the expiry before the data.
-constexpr char kMetaTag = 0;
-constexpr char kElementTag = 1;
-constexpr char kCounterTag = 2;
-
 constexpr size_t kSubtotalSuffixBytes = kReplicaKeyBytes + 1;
 
 bool parse_member_kind(std::string_view subkey, EntryKind* kind) {
@@ -47,6 +41,12 @@ Hlc Entry::highest_hlc() const {
     highest = std::max(
         {highest, l.payload.hlc, l.payload.instance, l.payload.deleted_at, l.payload.added_at});
   return highest;
+}
+
+Hlc Entry::latest_instance() const {
+  Hlc latest;
+  for (const LiveDot& l : live) latest = std::max(latest, l.payload.instance);
+  return latest;
 }
 
 std::string meta_subkey() { return std::string(1, kMetaTag); }

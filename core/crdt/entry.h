@@ -87,6 +87,8 @@ struct Entry {
   VersionVector full_context() const;
   // Returns the highest timestamp in the entry. A receiver must advance its HLC to it (D4).
   Hlc highest_hlc() const;
+  // Returns the newest Payload::instance of the live dots, or 0 if there is none.
+  Hlc latest_instance() const;
 
   bool operator==(const Entry&) const = default;
   VORDB_FIELDS(Entry, live, context, baseline)
@@ -94,7 +96,13 @@ struct Entry {
 
 // ---- subkeys, which identify an entry within its key ----
 
+// The first byte of a subkey is its tag. A register's subkey is empty. Meta sorts first, so that a
+// scan reads the expiry before the data.
+inline constexpr char kMetaTag = 0;
+inline constexpr char kElementTag = 1;
+inline constexpr char kCounterTag = 2;
 inline constexpr std::string_view kRegisterSubkey = {};
+inline constexpr std::string_view kMetaSubkey = {&kMetaTag, 1};
 std::string meta_subkey();
 std::string element_subkey(std::string_view element);
 std::string counter_subkey(const ReplicaId& replica);
@@ -107,7 +115,24 @@ inline constexpr std::string_view kExpirySubkey = "\x04";
 inline constexpr char kStringSubtotalTag = 5;
 inline constexpr char kSetMemberTag = 6;
 inline constexpr char kHashFieldTag = 7;
-inline constexpr size_t kMemberPrefixBytes = 1 + 4 + 4;  // the tag, a hash and the name's length
+inline constexpr size_t kPositionBytes = 1 + 4;  // a member's tag and the hash of its name
+inline constexpr size_t kMemberPrefixBytes = kPositionBytes + 4;  // and the name's length
+
+// Whether the subkey is that of a member that is sorted by the hash of its name.
+constexpr bool is_hashed_member(std::string_view subkey) {
+  return !subkey.empty() && subkey[0] >= kSetMemberTag;
+}
+// Whether the entry belongs to a member, as opposed to the key's header (core/types/layout.h).
+constexpr bool is_member(std::string_view subkey) {
+  return is_hashed_member(subkey) || subkey.starts_with(kElementTag);
+}
+// Whether the entry's Payload::instance is a cutoff, which each owner clears on its own (R6).
+constexpr bool has_cutoff(std::string_view subkey) { return subkey == kExpirySubkey; }
+// Whether the entry may hold the expiration time of other entries. No mutation removes such an
+// entry while it is in effect, without leaving a successor.
+constexpr bool guards_key(std::string_view subkey) {
+  return subkey == kMetaSubkey || subkey == kStringSubkey || subkey == kExpirySubkey;
+}
 
 constexpr bool is_redis(EntryKind kind) { return kind >= EntryKind::kRedisString; }
 // Whether concurrent live dots are all kept. Otherwise only the highest one is.

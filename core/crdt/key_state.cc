@@ -42,6 +42,11 @@ void KeyState::set(std::string_view subkey, SharedEntry entry) {
   }
 }
 
+void KeyState::drop_members() {
+  while (!entries.empty() && crdt::is_member(entries.back().subkey)) entries.pop_back();
+  has_all_members = false;
+}
+
 size_t KeyState::bytes() const {
   size_t total = sizeof *this;
   for (const KeyEntry& e : entries) {
@@ -55,8 +60,7 @@ size_t KeyState::bytes() const {
 
 bool expires_between(std::string_view subkey, const crdt::Entry& entry, uint64_t earlier_ms,
                      uint64_t later_ms) {
-  if (subkey == crdt::meta_subkey() || subkey == crdt::kStringSubkey ||
-      subkey == crdt::kExpirySubkey) {
+  if (crdt::guards_key(subkey)) {
     return crdt::is_expired_at(entry, later_ms) && !crdt::is_expired_at(entry, earlier_ms);
   }
   return subkey == crdt::kRegisterSubkey && !crdt::register_read(entry, later_ms) &&

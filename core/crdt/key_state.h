@@ -23,13 +23,16 @@ struct KeyEntry {
 struct KeyState {
   absl::InlinedVector<KeyEntry, 1> entries;  // sorted by subkey
 
+  bool has_all_members = false;  // set only in the cache; otherwise it has only the key's header
+
   const crdt::Entry* find(std::string_view subkey) const;
   SharedEntry share(std::string_view subkey) const;  // like find(), with shared ownership
   // Sets the entry of `subkey`; an empty or null entry removes it.
   void set(std::string_view subkey, SharedEntry entry);
+  void drop_members();
   // Returns the approximate memory usage.
   size_t bytes() const;
-  VORDB_FIELDS(KeyState, entries)
+  VORDB_FIELDS(KeyState, entries, has_all_members)
 };
 
 // Whether an entry with an expiration time is unexpired at `earlier_ms` and expired at `later_ms`.

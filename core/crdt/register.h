@@ -1,7 +1,6 @@
 // The last-writer-wins register. It is a single entry; of concurrent writes, the one with the
 // highest timestamp wins, and the dot (mutation ID) breaks ties. A deletion writes a tombstone,
 // which is garbage-collected once this replica has merged all earlier mutations (D11).
-// Labels such as D11 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <string>

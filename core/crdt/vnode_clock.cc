@@ -143,6 +143,14 @@ void VnodeClock::drop_below(const ReplicaId& bound) {
                 [&](const Replica& r) { return r.id.node == bound.node && r.id < bound; });
 }
 
+VnodeClock VnodeClock::without(const VnodeClock& other) const {
+  VnodeClock rest;
+  for (const Replica& r : replicas_) {
+    for (const Range& range : difference(r, other.find(r.id))) rest.add(r.id, range);
+  }
+  return rest;
+}
+
 Number VnodeClock::count_missing(const VnodeClock& other) const {
   Number missing = 0;
   for (const Replica& r : replicas_) {

@@ -2,7 +2,6 @@
 // base, the counter up to which no dot is missing, plus ranges of dots above it. A dot enters the
 // clock only after its effect on all of its entries has been merged (D5). Clocks only grow.
 // (Server-wide dotted version vectors: Goncalves, Almeida, Baquero, Fonte, SRDS 2017.)
-// Labels such as D5 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <vector>
@@ -81,6 +80,8 @@ class VnodeClock {
 
   // Returns the number of dots of this clock that `other` lacks.
   Number count_missing(const VnodeClock& other) const;
+  // Returns the dots that `other` lacks.
+  VnodeClock without(const VnodeClock& other) const;
   // The counters of `local` that `remote` lacks, ascending. `remote` may be null.
   static std::vector<Range> difference(const Replica& local, const Replica* remote);
 

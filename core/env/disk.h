@@ -9,7 +9,6 @@
 // those of one shard in the order of commit(). No read returns data of a batch before it is durable
 // (in `buffered` mode: before it would survive a kill -9). A failed commit or sync terminates the
 // process and is never retried. A read never returns bytes that are known to be corrupt.
-// Labels such as C34 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,4 @@
 // The tuning constants of membership (core/env/knobs.h).
-// Labels such as C24 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,4 @@
 // SCRIPT (L3), and RENAME, which consists of scripts (N1).
-// Labels such as L3 refer to rules in docs/internals/scripts.md.
 #include "core/redis/job.h"
 #include "core/types/redis/script/script.h"
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/api/redis_database.h"
+#include "core/base/assert.h"
 #include "core/cluster/access/authorization.h"
 #include "core/cluster/config/ring.h"
 #include "core/redis/database_choice.h"
@@ -292,12 +293,15 @@ void Session::respond_error(uint32_t command_id, std::string_view error) {
 
 void Session::complete(uint32_t tag, ClientReply&& reply) {
   if (tag % 2 == 0) {
+    VORDB_ASSERT(single_requests_ != 0, "each request must get exactly one reply");
     --single_requests_;
     std::erase(large_reply_tags_, tag);
     finish_reply(client.database, &reply);
     return host.respond(tag >> 1, reply.value);
   }
-  const auto [job, index] = job_requests_.extract(tag).mapped();
+  const auto request = job_requests_.extract(tag);
+  VORDB_ASSERT(!request.empty(), "each request of a job must get exactly one reply");
+  const auto [job, index] = request.mapped();
   job->store_reply(index, std::move(reply));
 }
 

@@ -1,6 +1,5 @@
 // A Clock that returns a fixed time. When the machine's wall clock disagrees with the rest of the
 // cluster, a shard uses this class to give its actors the cluster's time instead (C33).
-// Labels such as C33 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

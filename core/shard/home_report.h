@@ -1,6 +1,5 @@
 // Tells the membership actor which home replicas of a shard should move, and whether a node that is
 // shutting down may exit (H5).
-// Labels such as H5 refer to rules in docs/internals/homes.md.
 #pragma once
 
 #include "core/api/messages.h"

@@ -2,7 +2,6 @@
 // after startup, until two checks have passed. The first is that the disk is not a stale clone,
 // whose messages would make peers reject the original node's vnodes (C24). The second is that the
 // node's timestamps are not too far ahead, which would expire keys early on other nodes (C35).
-// Labels such as C24 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <string_view>

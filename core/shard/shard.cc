@@ -554,6 +554,7 @@ void Shard::end_turn(Env& env) {
   s.vnodes.flush(turn);
   s.has_membership_write = false;
   env.disk.end_turn();
+  call.drain();
 }
 
 // The const methods of Shard: stats, state diffs and receiver states.

@@ -1,6 +1,5 @@
 // Per-shard statistics, exported as metrics and by /status. A vnode is one replica of a partition,
 // and an entry is the unit of storage within a key, such as one set element.
-// Labels such as C19 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,6 @@
 // - The token of a mutation includes the request's token and the mutation itself.
 // - A replica rejects a request if it lacks any update in the request's token.
 // - A removal that carries a token removes exactly the updates in that token.
-// Labels such as C32 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <string>

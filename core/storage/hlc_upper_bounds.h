@@ -1,6 +1,5 @@
 // Stores upper bounds on the hybrid logical clocks (HLC), above which the clocks resume after a
 // restart (D2). Each shard has one record (core/vnode/state/hlc_upper_bound.h).
-// Labels such as D2 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,6 @@
 // entry's name consists of the bucket ID, the length-prefixed key and the subkey. The entries of a
 // key, the keys of a bucket within a vnode, and the records of a vnode therefore each form one
 // contiguous range. Integers are big-endian.
-// Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,6 @@
 // The stored result of a mutation that had an idempotency key (D17). It is written atomically with
 // the mutation and replicated with its dot (mutation ID), so that another node can take over the
 // deduplication of retries.
-// Labels such as D17 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <optional>

@@ -38,24 +38,32 @@ ClientReply Collection::read(const ReadQuery& query, const KeyState& state) cons
   return reply;
 }
 
+bool Collection::is_visible(const KeyState& state, uint64_t now_ms) const {
+  return !expired_meta(state, now_ms) && std::ranges::any_of(state.entries, [&](const KeyEntry& e) {
+    return e.subkey != crdt::kMetaSubkey && is_present(*e.entry);
+  });
+}
+
 // A mutation depends on earlier writes if it must know whether the key has expired, or what to
 // remove. The exception is a removal of elements with a causal context: the context lists the
 // writes that the client has seen, and only those are removed.
-bool Collection::depends_on_state(const KeyMutation& mutation, const Bucket& bucket) const {
-  return bucket.has_expiry_entries() || mutation.operation == Operation::kDelete ||
-         (is_removal(mutation.operation) && !mutation.causal_context);
+MutationTraits Collection::traits(const KeyMutation& mutation, const Bucket& bucket) const {
+  return {.depends_on_state = bucket.has_expiry_entries() ||
+                              mutation.operation == Operation::kDelete ||
+                              (is_removal(mutation.operation) && !mutation.causal_context),
+          .adds_data = !is_removal(mutation.operation)};
 }
 
 LoadPlan Collection::plan_write(const KeyMutation& mutation, const PlanContext& context) const {
-  LoadPlan plan;
-  if (context.bucket.has_expiry_entries()) plan.subkeys.push_back(crdt::meta_subkey());
-  if (mutation.operation == Operation::kDelete) {
-    plan.range = deletion_range_;
-    plan.range_after = context.resume_after;
-    // The last entry of the previous step, which delete_page() attaches.
-    if (context.resume_after) plan.subkeys.push_back(*context.resume_after);
-  } else {
+  LoadPlan plan{.needs_header = context.bucket.has_expiry_entries() || !layout().has_members()};
+  if (mutation.operation != Operation::kDelete) {
     plan_update(mutation, context, plan);
+    return plan;
+  }
+  plan.selection.scan = MemberScan::kDeletion;
+  if (context.resume_after) {
+    plan.selection.begin = page_end_after(*context.resume_after);
+    plan.selection.members = {*context.resume_after};  // delete_page() attaches it
   }
   return plan;
 }
@@ -86,7 +94,7 @@ Edit Collection::delete_page(const KeyMutation& mutation, const LoadedKey& key,
   Edit edit = remove_entries(key, mutation.causal_context.get(), context.stamp);
   if (context.has_earlier_edits) attach_if_unchanged(edit, key.state, *context.resume_after);
   if (edit.changes.empty()) return edit;
-  if (key.has_more) attach_if_unchanged(edit, key.state, key.last_subkey);
+  if (key.has_more()) attach_if_unchanged(edit, key.state, key.last_subkey);
   attach_expiry(edit, key.state, context.stamp.hlc);
   return edit;
 }
@@ -102,7 +110,7 @@ Edit Collection::remove_entries(const LoadedKey& key, const CausalToken* seen,
   Edit edit;
   for (auto& [subkey, delta] : deltas)
     edit.merge(key.state, std::move(subkey), std::move(delta), stamp.clock);
-  if (key.has_more) edit.resume_after = key.last_subkey;
+  if (key.has_more()) edit.resume_after = key.last_subkey;
   return edit;
 }
 
@@ -114,14 +122,9 @@ std::optional<Hlc> Collection::due_time(std::string_view subkey, const crdt::Ent
 
 std::optional<Hlc> Collection::entry_due_time(const crdt::Entry&) const { return std::nullopt; }
 
-LoadPlan Collection::plan_purge(const std::optional<std::string>& resume_after) const {
-  return {.subkeys = {crdt::meta_subkey()},
-          .range = LoadPlan::Range::kPage,
-          .range_after = resume_after};
-}
-
 Edit Collection::purge(const LoadedKey& key, const Stamp& stamp, Hlc) const {
   Edit edit = remove_entries(key, /*seen=*/nullptr, stamp);
+  if (key.has_more()) edit.resume_after = key.page_end;
   if (!edit.changes.empty()) attach_expiry(edit, key.state, stamp.hlc);
   return edit;
 }

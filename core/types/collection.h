@@ -3,7 +3,6 @@
 // entry with its expiration time (the "meta" entry), which effective updates extend. A purge is the
 // mutation that removes the entries of an expired key. To attach an entry is to replicate it with a
 // mutation that does not change it. A large key is deleted in steps: one mutation per page.
-// Labels such as D12 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <span>
@@ -16,20 +15,21 @@ namespace vordb::types {
 class Collection : public DataType {
  public:
   ClientReply read(const ReadQuery& query, const KeyState& state) const final;
-  bool depends_on_state(const KeyMutation& mutation, const Bucket& bucket) const final;
+  bool is_visible(const KeyState& state, uint64_t now_ms) const final;
+  MutationTraits traits(const KeyMutation& mutation, const Bucket& bucket) const final;
   LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const final;
   Edit apply(KeyMutation& mutation, const LoadedKey& key, const WriteContext& context) const final;
   std::optional<Hlc> due_time(std::string_view subkey, const crdt::Entry& entry) const final;
-  LoadPlan plan_purge(const std::optional<std::string>& resume_after) const final;
   Edit purge(const LoadedKey& key, const Stamp& stamp, Hlc stable_time) const final;
 
  protected:
-  // `deletion_range` is kAll if a partly deleted key would show a value that it never had, so that
-  // it must be deleted in one step. Otherwise it is kPage.
-  constexpr explicit Collection(LoadPlan::Range deletion_range)
-      : DataType(Layout::kCollection), deletion_range_(deletion_range) {}
+  // If a partly deleted key would show a value that it never had, all entries must be in the
+  // header.
+  using DataType::DataType;
   ~Collection() = default;
 
+  // Whether an entry other than the meta entry has data.
+  virtual bool is_present(const crdt::Entry& entry) const = 0;
   // Builds the response to a read. `entries` excludes the meta entry, and is empty if the key has
   // expired.
   virtual ClientReply read_entries(const ReadQuery& query,
@@ -50,8 +50,6 @@ class Collection : public DataType {
   Edit delete_page(const KeyMutation& mutation, const LoadedKey& key,
                    const WriteContext& context) const;
   Edit remove_entries(const LoadedKey& key, const CausalToken* seen, const Stamp& stamp) const;
-
-  LoadPlan::Range deletion_range_;
 };
 
 // Returns the key's meta entry if the key has expired at `now_ms`, otherwise null.

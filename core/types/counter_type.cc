@@ -20,18 +20,26 @@ Edit overflow(const char* message, const char* hint) {
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class CounterType final : public Collection {
  public:
-  // A deletion takes one step, because a partly reset counter would show a value that it never had.
-  constexpr CounterType() : Collection(/*deletion_range=*/LoadPlan::Range::kAll) {}
+  // All entries are in the header, so a deletion takes one step. A partly reset counter would show
+  // a
+  // value that it never had.
+  constexpr CounterType() : Collection({.header_end = "\x03"}) {}
 
-  bool is_visible(std::string_view, const crdt::Entry& entry, uint64_t) const override {
-    return crdt::is_counter_present(entry);
+  Edit drop(KeyState& state, std::string_view subkey, const Stability& stability) const override {
+    if (!crdt::can_drop_counter(*state.find(subkey), stability.global)) return {};
+    return drop_entry(*this, state, subkey);
   }
 
-  bool can_drop(const crdt::Entry& entry, const Stability& stability) const override {
-    return crdt::can_drop_counter(entry, stability.global);
+  bool may_be_dropped(crdt::EntryKind kind, const crdt::Entry& entry, const KeyState&,
+                      Hlc time) const override {
+    return kind == crdt::EntryKind::kCounter && crdt::can_drop_counter(entry, time);
   }
 
  private:
+  bool is_present(const crdt::Entry& entry) const override {
+    return crdt::is_counter_present(entry);
+  }
+
   ClientReply read_entries(const ReadQuery&, std::span<const KeyEntry> entries) const override {
     ClientReply reply;
     reply.kind = ClientReply::Kind::kNotFound;
@@ -45,10 +53,7 @@ class CounterType final : public Collection {
     return reply;
   }
 
-  // The overflow check needs the entries of all replicas.
-  void plan_update(const KeyMutation&, const PlanContext&, LoadPlan& plan) const override {
-    plan.range = LoadPlan::Range::kAll;
-  }
+  void plan_update(const KeyMutation&, const PlanContext&, LoadPlan&) const override {}
 
   Edit update(const KeyMutation& mutation, KeyState& state, const Stamp& stamp) const override {
     const bool increments = mutation.operation == Operation::kCounterIncrement;

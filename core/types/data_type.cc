@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "core/base/sort_unique.h"
 #include "core/cluster/config/ring.h"
 
 namespace vordb::types {
@@ -13,27 +14,47 @@ uint16_t DataType::partition_of(std::string_view, uint64_t key_hash, uint32_t ri
 
 std::optional<ClientError> DataType::validate(const ClientRequest&) const { return std::nullopt; }
 
-uint64_t DataType::plan_read(const ClientRequest&, Random&, KeyRead&) const { return 0; }
-
-bool DataType::depends_on_state(const KeyMutation&, const Bucket&) const { return true; }
-
-std::vector<std::string> DataType::dependencies(const KeyMutation&, const Bucket&) const {
-  return {};
+ReadQuery ReadQuery::of(const KeyRead& read) {
+  return {.operation = read.operation,
+          .now_ms = read.now_ms,
+          .limit = read.limit,
+          .after = read.after,
+          .subkeys = read.subkeys,
+          .program = read.program,
+          .parsed = &read.parsed,
+          .is_resp3 = read.is_resp3};
 }
 
-bool DataType::adds_data(const KeyMutation& mutation) const {
-  return !is_removal(mutation.operation);
+MemberPlan DataType::plan_members(const Selection& selection, const MemberContext& context) const {
+  MemberPlan plan{.covers_all_members = !layout_.has_members()};
+  if (selection.scan != MemberScan::kNone && layout_.has_members()) {
+    plan.fetches.push_back(
+        {selection.begin, std::string(layout_.members_end),
+         selection.scan == MemberScan::kPage ? selection.limit : context.step_entries});
+    plan.covers_all_members = selection.begin.empty();
+  }
+  for (const std::string& subkey : selection.members) {
+    if (!context.header || crdt::is_member(subkey)) plan.fetches.push_back({subkey});
+  }
+  // Without the header, the entries would not be the whole key.
+  plan.covers_all_members &= context.header || layout_.has_members();
+  return plan;
 }
 
-bool DataType::may_expand(const KeyMutation&) const { return false; }
+LoadPlan DataType::plan_read(const ReadQuery&, Random&) const { return {.needs_header = true}; }
 
-std::optional<ClientError> DataType::check(const KeyMutation&, const LoadedKey&,
-                                           const CheckContext&) const {
-  return std::nullopt;
+MutationTraits DataType::traits(const KeyMutation& mutation, const Bucket&) const {
+  return {.adds_data = !is_removal(mutation.operation)};
 }
 
+// A summary depends on the header, and on all entries of each member that changes.
 LoadPlan DataType::plan_replace(std::vector<std::string> subkeys) const {
-  return {.subkeys = std::move(subkeys)};
+  if (layout_.has_summary) {
+    std::erase_if(subkeys, [](const std::string& subkey) { return !crdt::is_member(subkey); });
+    for (std::string& subkey : subkeys) subkey.resize(member_of(subkey).size());
+    sort_unique(subkeys);
+  }
+  return {layout_.has_summary, {.members = std::move(subkeys)}};
 }
 
 Edit DataType::replace(KeyState& state, Replacements&& entries) const {
@@ -42,27 +63,30 @@ Edit DataType::replace(KeyState& state, Replacements&& entries) const {
   return edit;
 }
 
-bool DataType::exists(const KeyState&, uint64_t) const { return false; }
-
 std::optional<Hlc> DataType::due_time(std::string_view, const crdt::Entry&) const {
   return std::nullopt;
 }
 
-bool DataType::can_drop(const crdt::Entry&, const Stability&) const { return false; }
+Edit DataType::drop(KeyState&, std::string_view, const Stability&) const { return {}; }
 
-// can_drop() does not apply to a meta entry, which holds the expiration time of a collection.
-bool DataType::may_be_dropped(crdt::EntryKind kind, const crdt::Entry& entry, const KeyState&,
-                              Hlc time) const {
-  return kind != crdt::EntryKind::kMeta && can_drop(entry, {.local = time, .global = time});
+bool DataType::may_be_dropped(crdt::EntryKind, const crdt::Entry&, const KeyState&, Hlc) const {
+  return false;
 }
 
 std::optional<Hlc> DataType::key_due_time(const KeyState&) const { return std::nullopt; }
 
-LoadPlan DataType::plan_purge(const std::optional<std::string>&) const { return {}; }
+LoadPlan DataType::plan_purge(const std::optional<std::string>& resume_after) {
+  return {.needs_header = true,
+          .selection = {.scan = MemberScan::kPurge, .begin = resume_after.value_or("")}};
+}
 
 Edit DataType::purge(const LoadedKey&, const Stamp&, Hlc) const { return {}; }
 
-Edit DataType::drop_header(KeyState&, const crdt::VnodeClock&, Hlc) const { return {}; }
+Edit drop_entry(const DataType& type, KeyState& state, std::string_view subkey) {
+  crdt::Entry rest;
+  rest.context = state.find(subkey)->context;
+  return type.replace(state, {{subkey, std::move(rest)}});
+}
 
 ClientError replica_behind() {
   return {ErrorCode::kUnavailable, Outcome::kRejected,

@@ -1,7 +1,6 @@
 // An Edit is the effect of one step of a task on one key. A data type (data_type.h) builds it while
 // it changes the in-memory copy of the key, and the vnode commits it. A subkey identifies an
 // entry within its key, and an Hlc is a hybrid logical clock timestamp.
-// Labels such as D12 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>
@@ -61,7 +60,6 @@ struct Edit {
   std::string result;                // the data for the response, set by the first step
   Hlc highest_hlc;                   // the highest timestamp used, if the step needed several
   uint64_t expanded_bytes = 0;       // key and result size, if they may far exceed the request
-  std::vector<std::string> unconfirmed_subkeys;  // see KeyMutationReply
   // Set if a script needs more entries. Nothing is stored, and the step must be planned again.
   Box<ScriptProgress> next_run;
   // Set if the key's expired members must be purged first. Nothing is stored.

@@ -2,7 +2,6 @@
 // which the write with the highest timestamp (HLC) wins. A deletion writes a tombstone. Tombstones
 // and expired values are dropped after the stable time has passed them, which is the timestamp up
 // to which this owner has merged all mutations.
-// Labels such as D4 refer to rules in docs/internals/replication.md.
 #include <algorithm>
 #include <utility>
 
@@ -18,7 +17,8 @@ namespace {
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class RegisterType final : public DataType {
  public:
-  constexpr RegisterType() : DataType(Layout::kSingleEntry) {}
+  constexpr RegisterType()
+      : DataType({.main_entry = crdt::kRegisterSubkey, .header_end = crdt::kMetaSubkey}) {}
 
   ClientReply read(const ReadQuery& query, const KeyState& state) const override {
     ClientReply reply;
@@ -36,11 +36,9 @@ class RegisterType final : public DataType {
   // A blind write does not load the old value. If that was a tombstone, its row stays in the
   // garbage collection queue, and the garbage collector deletes the row when it is due.
   LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const override {
-    LoadPlan plan;
     const bool is_blind = context.allows_blind_writes && context.bucket.config.ttl_seconds == 0 &&
                           !mutation.causal_context;
-    if (!is_blind) plan.subkeys.emplace_back(crdt::kRegisterSubkey);
-    return plan;
+    return {.needs_header = !is_blind};
   }
 
   Edit apply(KeyMutation& mutation, const LoadedKey& key,
@@ -65,8 +63,8 @@ class RegisterType final : public DataType {
     return edit;
   }
 
-  bool is_visible(std::string_view, const crdt::Entry& entry, uint64_t now_ms) const override {
-    return crdt::register_read(entry, now_ms) != nullptr;
+  bool is_visible(const KeyState& state, uint64_t now_ms) const override {
+    return crdt::register_read(entry_or_empty(state, crdt::kRegisterSubkey), now_ms) != nullptr;
   }
 
   std::optional<Hlc> due_time(std::string_view, const crdt::Entry& entry) const override {
@@ -80,8 +78,16 @@ class RegisterType final : public DataType {
   // Once the entry is deleted, only the gap-free prefix of the vnode clock (the set of merged dots)
   // keeps older values from returning. The stable time implies that the prefix covers them, unless
   // they follow an unsealed gap: a missing dot that the owners have not yet declared lost (D9).
-  bool can_drop(const crdt::Entry& entry, const Stability& stability) const override {
-    return crdt::can_drop_register(entry, stability.local) && !stability.has_unsealed_gaps;
+  Edit drop(KeyState& state, std::string_view subkey, const Stability& stability) const override {
+    if (!crdt::can_drop_register(*state.find(subkey), stability.local) ||
+        stability.has_unsealed_gaps)
+      return {};
+    return drop_entry(*this, state, subkey);
+  }
+
+  bool may_be_dropped(crdt::EntryKind, const crdt::Entry& entry, const KeyState&,
+                      Hlc time) const override {
+    return crdt::can_drop_register(entry, time);
   }
 };
 

@@ -46,16 +46,19 @@ ClientReply list_elements(const ReadQuery& query, std::span<const KeyEntry> entr
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class SetType final : public Collection {
  public:
-  constexpr SetType() : Collection(/*deletion_range=*/LoadPlan::Range::kPage) {}
+  constexpr SetType()
+      : Collection({.main_entry = crdt::kMetaSubkey, .header_end = "\x01", .members_end = "\x02"}) {
+  }
 
-  uint64_t plan_read(const ClientRequest& request, Random&, KeyRead& read) const override {
-    if (request.operation == Operation::kSetContains) {
-      read.subkeys.push_back(crdt::element_subkey(request.elements[0]));
-    } else {
-      read.after = request.after;
-      read.limit = request.limit;
-    }
-    return 0;  // no random seed is needed
+  // The scan of the first page includes the meta entry, for which the limit has room.
+  LoadPlan plan_read(const ReadQuery& query, Random&) const override {
+    if (!query.subkeys.empty())
+      return {.needs_header = true, .selection = {{query.subkeys.begin(), query.subkeys.end()}}};
+    return {.needs_header = query.after.has_value(),
+            .selection = {
+                .scan = MemberScan::kPage,
+                .begin = query.after ? page_end_after(crdt::element_subkey(*query.after)) : "",
+                .limit = query.limit == 0 ? 0 : std::max(query.limit, query.limit + 1)}};
   }
 
   std::optional<ClientError> validate(const ClientRequest& request) const override {
@@ -70,31 +73,19 @@ class SetType final : public Collection {
     return std::nullopt;
   }
 
-  // A deletion depends on the whole key, which an empty list denotes.
-  std::vector<std::string> dependencies(const KeyMutation& mutation,
-                                        const Bucket& bucket) const override {
-    std::vector<std::string> subkeys;
-    if (mutation.operation == Operation::kDelete) return subkeys;
-    append_element_subkeys(mutation, subkeys);
-    if (bucket.has_expiry_entries()) subkeys.push_back(crdt::meta_subkey());
-    sort_unique(subkeys);
-    return subkeys;
-  }
-
-  bool is_visible(std::string_view subkey, const crdt::Entry& entry, uint64_t) const override {
-    return is_element(subkey) && crdt::is_element_present(entry);
-  }
-
  private:
+  bool is_present(const crdt::Entry& entry) const override {
+    return crdt::is_element_present(entry);
+  }
+
   ClientReply read_entries(const ReadQuery& query,
                            std::span<const KeyEntry> entries) const override {
     if (query.operation != Operation::kSetContains) return list_elements(query, entries);
     ClientReply reply;
     reply.kind = ClientReply::Kind::kContains;
     // plan_read() has selected only the requested element.
-    reply.contains = std::any_of(entries.begin(), entries.end(), [&](const KeyEntry& e) {
-      return is_visible(e.subkey, *e.entry, query.now_ms);
-    });
+    reply.contains =
+        std::ranges::any_of(entries, [&](const KeyEntry& e) { return is_present(*e.entry); });
     return reply;
   }
 
@@ -103,7 +94,9 @@ class SetType final : public Collection {
     // A blind addition writes its elements without loading them.
     const bool is_blind = mutation.operation == Operation::kSetAdd && context.allows_blind_writes &&
                           !context.bucket.has_expiry_entries();
-    if (!is_blind) append_element_subkeys(mutation, plan.subkeys);
+    if (is_blind) return;
+    append_element_subkeys(mutation, plan.selection.members);
+    sort_unique(plan.selection.members);
   }
 
   Edit update(const KeyMutation& mutation, KeyState& state, const Stamp& stamp) const override {

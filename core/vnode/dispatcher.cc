@@ -74,6 +74,36 @@ TaskStatus Dispatcher::run_key_task(KeyTask& task, TaskInput input) {
   return collector().strip(task, input.read_result);
 }
 
+// ---- the quorum gate
+
+void Dispatcher::execute(std::vector<GatedRequest>&& requests) {
+  for (GatedRequest& request : requests) {
+    if (auto* read = std::get_if<KeyRead>(&request)) {
+      reader().begin(std::move(*read));
+    } else if (auto* list = std::get_if<KeyList>(&request)) {
+      lister().begin(std::move(*list));
+    } else {
+      vnode.tasks.start(std::move(*std::get<Box<KeyTask>>(request)));
+    }
+  }
+}
+
+void Dispatcher::on_quorum_status(HomeStatus&& status) {
+  const NodeNumber from = status.from;
+  const crdt::VnodeClock missing = gate().receive(std::move(status));
+  if (!missing.empty()) gossip().send_dots(from, missing);
+  execute(gate().advance());
+}
+
+// Requests are waiting, so the rate limit of a catch-up does not apply to its first batches.
+void Dispatcher::poll_gate() {
+  std::vector<NodeNumber> sources;
+  execute(gate().advance());
+  execute(gate().poll(sources));
+  if (vnode.is_erased() || !vnode.durable.status.is_activated) return;
+  for (const NodeNumber source : sources) announcer().request_catch_up(source);
+}
+
 // ---- disk events
 
 void Dispatcher::on_disk_event(DiskEvent&& event) {
@@ -124,6 +154,7 @@ void Dispatcher::on_durable(CommitGroup& group) {
     snapshot_receiver().advance();
     handoff().advance();
     home().advance();
+    execute(gate().advance());
   }
   for (const std::string& encoded : group.deferred_messages) {
     pb::PeerMessage message;
@@ -232,7 +263,9 @@ void Dispatcher::on_peer_update(NodeNumber from, const Announcer::PeerUpdate& up
 void Dispatcher::on_configuration_change() {
   const uint64_t old_partition_version = vnode.roles.partition_version;
   const Home old_home = vnode.roles.home;
+  if (vnode.roles.has_database && !vnode.is_erased()) gate().update_settled_dots();
   vnode.update_roles(turn.configuration);
+  if (vnode.roles.partition_version != old_partition_version) gate().restart();
   features_.replication.update_roles(vnode.roles, old_partition_version);
   if (vnode.is_erased()) return;
   home().on_configuration_change(old_home);
@@ -240,6 +273,7 @@ void Dispatcher::on_configuration_change() {
   GroupCommitter(*this).end_sole_ownership();
   GroupCommitter(*this).erase_dropped_buckets();
   if (vnode.roles.peers.empty()) handoff().advance();
+  execute(gate().advance());
 }
 
 void Dispatcher::tick() {
@@ -273,6 +307,7 @@ void Dispatcher::poll() {
   announcer().announce_if_urgent();
   // The peers' announcements start the catch-up.
   if (!vnode.is_erased() && home().poll()) announcer().announce_to_all();
+  if (!features_.gate.is_idle()) poll_gate();
   collector().begin_strips();
   snapshot_receiver().poll();
   if (features_.scrub.is_urgent()) scrubber().compare_if_due();

@@ -11,6 +11,7 @@
 #include "core/vnode/gc/garbage_collector.h"
 #include "core/vnode/handoff.h"
 #include "core/vnode/home/home_barrier.h"
+#include "core/vnode/home/quorum_gate.h"
 #include "core/vnode/read/key_lister.h"
 #include "core/vnode/read/reader.h"
 #include "core/vnode/replication/ack_sender.h"
@@ -34,7 +35,8 @@ struct FeatureStates {
   GarbageState gc;
   ScrubState scrub;
   HomeState home;
-  VORDB_FIELDS(FeatureStates, write, read, replication, snapshot, gc, scrub, home)
+  GateState gate;
+  VORDB_FIELDS(FeatureStates, write, read, replication, snapshot, gc, scrub, home, gate)
 };
 
 class Dispatcher : Component {
@@ -46,6 +48,7 @@ class Dispatcher : Component {
   void on_mutation(KeyMutation&& mutation);
   void on_peer_message(const pb::PeerMessage& message);
   void on_heartbeat(NodeNumber from, const VnodeHeartbeat& digest, uint64_t epoch);
+  void on_quorum_status(HomeStatus&& status);
   void on_disk_event(DiskEvent&& event);
   void on_configuration_change();
   void tick();
@@ -56,15 +59,16 @@ class Dispatcher : Component {
   void finish_event();
 
   // A component must not be kept, because the facts that it was given may change.
-  Reader reader() { return {*this, features_.read, home(), is_stale()}; }
-  KeyLister lister() { return {*this, features_.read, home()}; }
+  Reader reader() { return {*this, features_.read, home(), gate(), is_stale()}; }
+  KeyLister lister() { return {*this, features_.read, home(), gate()}; }
   HomeBarrier home() { return {*this, features_.home, is_stale()}; }
+  QuorumGate gate() { return {*this, features_.gate}; }
   Announcer announcer() { return {*this, features_.replication}; }
   DeltaSender delta_sender() { return {*this, features_.replication}; }
   Scrubber scrubber() { return {*this, features_.scrub, features_.snapshot.is_fetching()}; }
 
  private:
-  Writer writer() { return {*this, features_.write, home(), is_stale()}; }
+  Writer writer() { return {*this, features_.write, home(), gate(), is_stale()}; }
   AckSender ack_sender() { return {*this, features_.replication}; }
   Gossip gossip() { return {*this, features_.replication}; }
   CatchUp catch_up() {
@@ -92,6 +96,8 @@ class Dispatcher : Component {
   }
 
   void run_queued_tasks();
+  void execute(std::vector<GatedRequest>&& requests);
+  void poll_gate();
   // Runs a key task, and then those that have waited for its key, until one has to wait.
   void run_key_tasks(KeyTask& task, ReadResult* read_result);
   TaskStatus run_key_task(KeyTask& task, TaskInput input);

@@ -42,10 +42,14 @@ void Vnode::step(KeyPush push, Turn& turn) {
   run_event(turn, [&](Dispatcher& events) { events.delta_sender().begin_push(std::move(push)); });
 }
 
-void Vnode::step(const HomeProbe& probe, Turn& turn) { dispatcher(turn).home().receive(probe); }
+void Vnode::step(const HomeProbe& probe, Turn& turn) {
+  probe.is_for_quorum ? dispatcher(turn).gate().receive(probe)
+                      : dispatcher(turn).home().receive(probe);
+}
 
 void Vnode::step(HomeStatus&& status, Turn& turn) {
-  dispatcher(turn).home().receive(std::move(status));
+  if (!status.is_for_quorum) return dispatcher(turn).home().receive(std::move(status));
+  run_event(turn, [&](Dispatcher& events) { events.on_quorum_status(std::move(status)); });
 }
 
 void Vnode::step(const pb::PeerMessage& message, Turn& turn) {
@@ -121,7 +125,7 @@ bool Vnode::needs_poll() const {
                          !state_.is_sole_owner();
   return announces || !state_.unstripped_entries.empty() || features_.snapshot.is_fetch_queued() ||
          is_fetching_snapshot() || features_.snapshot.is_sending() || has_backlog() ||
-         features_.home.is_waiting() || features_.scrub.is_urgent();
+         features_.home.is_waiting() || !features_.gate.is_idle() || features_.scrub.is_urgent();
 }
 
 bool Vnode::lags_behind_site(std::span<const NodeNumber> suspected) const {
@@ -143,6 +147,9 @@ uint64_t Vnode::dot_log_records() const {
 
 void Vnode::checkpoint(Turn& turn) { GroupCommitter({state_, turn}).checkpoint(); }
 
-void Vnode::flush(Turn& turn) { GroupCommitter({state_, turn}).flush(); }
+void Vnode::flush(Turn& turn) {
+  dispatcher(turn).gate().flush();
+  GroupCommitter({state_, turn}).flush();
+}
 
 }  // namespace vordb::vnode

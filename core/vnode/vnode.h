@@ -163,7 +163,7 @@ class Vnode {
   }
   // The number of garbage collection candidates that the last complete scan found.
   uint64_t due_entries() const { return features_.gc.due_entries(); }
-  bool is_idle() const { return state_.is_idle(); }
+  bool is_idle() const { return state_.is_idle() && features_.gate.is_idle(); }
   const SharedState& state() const { return state_; }
   const FeatureStates& features() const { return features_; }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/api/caught_errors.h"
 #include "core/base/big_endian.h"
 #include "core/base/message_arena.h"
 #include "core/base/message_writer.h"
@@ -116,6 +117,8 @@ std::optional<ClientError> ClientCodec::convert(pb::Request* message, ClientRequ
 
 void ClientCodec::encode(uint32_t request_id, std::string_view key, ClientReply&& reply,
                          std::string* out) {
+  if (reply.operation == Operation::kRedisWrite)
+    redis::take_caught_errors(reply.value, reply.items);
   if (is_redis(reply.operation)) key = {};  // the stored key, which clients do not know
   const size_t small = std::min<size_t>(kSmallResponseBytes, impl_->max_frame_bytes);
   if (encode_small(request_id, key, reply, small, out)) return;

@@ -154,10 +154,7 @@ absl::Status decode_redis(pb::RedisRequest* body, ClientRequest* request) {
   request->allows_stale = body->any_replica();
   if (request->operation != Operation::kRedisScan) {
     *body->mutable_key() = redis::stored_key(body->key());
-    request->returns_data = types::redis_commands_return_data(request->value);
-    request->runs_script = types::redis_commands_run_script(request->value);
-    body->clear_limit();
-    body->clear_after();
+    types::set_redis_permissions(*request);
   }
   return decode_body(body, request);
 }

@@ -8,7 +8,6 @@
 #include "core/crdt/key_state.h"
 #include "core/storage/causal_token.h"
 #include "core/storage/codec.h"
-#include "core/types/redis/data/summary.h"
 #include "proto/peer.pb.h"
 
 namespace vordb {
@@ -77,8 +76,20 @@ std::optional<ClientError> decode_error(const Reply& from) {
                      error.expected(),        ReplicaProblem(error.problem())};
 }
 
+template <typename Request>
+void encode_quorums(const OwnerQuorums& from, Request* to) {
+  if (from.read == 0) return;
+  to->mutable_quorums()->set_read(from.read);
+  to->mutable_quorums()->set_write(from.write);
+  to->mutable_quorums()->set_wants_all(from.wants_all);
+}
+
+OwnerQuorums decode_quorums(const pb::OwnerQuorums& from) {
+  return {uint8_t(from.read()), uint8_t(from.write()), from.wants_all()};
+}
+
 absl::Status decode_entries(const pb::ReadReply& from, std::shared_ptr<const KeyState>* to) {
-  if (from.entries().empty() && from.summary().empty()) return absl::OkStatus();
+  if (from.entries().empty()) return absl::OkStatus();
   auto state = std::make_shared<KeyState>();
   for (const pb::KeyEntry& e : from.entries()) {
     auto entry = std::make_shared<crdt::Entry>();
@@ -86,8 +97,6 @@ absl::Status decode_entries(const pb::ReadReply& from, std::shared_ptr<const Key
     if (entry->is_empty()) return malformed("KeyEntry.entry: must not be empty");
     state->entries.push_back(KeyEntry{e.subkey(), std::move(entry)});
   }
-  if (!from.summary().empty())
-    state->set(crdt::kSummarySubkey, redis::summary_entry(from.summary()));
   *to = std::move(state);
   return absl::OkStatus();
 }
@@ -109,8 +118,7 @@ void encode_body(const KeyMutation& from, pb::PeerMessage* out) {
   to->set_timeout_ms(from.timeout_ms);
   to->set_expires_at_ms(from.expires_at_ms);
   to->set_resp3(from.is_resp3);
-  to->set_member_digest(from.member_digest);
-  to->set_recounted(from.digest_covers_all_members);
+  encode_quorums(from.quorums, to);
   to->set_checks_node_context(from.checks_node_context);
   to->set_has_read_first(from.has_read_first);
   to->set_home_role(uint32_t(from.home_role));
@@ -129,7 +137,6 @@ void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
   to->set_result(from.result);
   to->set_in_progress(from.is_in_progress);
   to->set_needs_read(from.needs_read);
-  for (const std::string& subkey : from.unconfirmed_subkeys) to->add_unconfirmed_subkeys(subkey);
 }
 
 void encode_body(const KeyRead& from, pb::PeerMessage* out) {
@@ -145,7 +152,9 @@ void encode_body(const KeyRead& from, pb::PeerMessage* out) {
   to->set_single_replica(from.single_replica);
   to->set_limit_bytes(from.max_bytes);
   to->set_home_role(uint32_t(from.home_role));
-  to->set_scan(uint32_t(from.scan));
+  to->set_program(from.program);
+  to->set_resp3(from.is_resp3);
+  encode_quorums(from.quorums, to);
   encode_context(from.causal_context.get(), to->mutable_context());
 }
 
@@ -155,10 +164,6 @@ void encode_body(const KeyReadReply& from, pb::PeerMessage* out) {
   encode_error(from.error, to);
   if (from.state) {
     for (const KeyEntry& e : from.state->entries) {
-      if (e.subkey == crdt::kSummarySubkey) {
-        to->set_summary(std::string(redis::encoded_summary(*e.entry)));
-        continue;
-      }
       pb::KeyEntry* entry = to->add_entries();
       entry->set_subkey(e.subkey);
       to_pb(*e.entry, entry->mutable_entry());
@@ -166,6 +171,9 @@ void encode_body(const KeyReadReply& from, pb::PeerMessage* out) {
   }
   to_pb(from.base, to->mutable_base());
   to->set_stale(from.is_stale);
+  to->set_result(from.result);
+  to->set_next(from.next);
+  to->mutable_missing_owners()->Add(from.missing_owners.begin(), from.missing_owners.end());
   to->set_required_bytes(from.required_bytes);
   to->set_more(from.more);
   to->set_context(from.context);
@@ -180,6 +188,7 @@ void encode_body(const KeyList& from, pb::PeerMessage* out) {
   encode_origin(from, to->mutable_origin());
   to->set_bucket_id(from.bucket);
   to->set_after(from.after);
+  encode_quorums(from.quorums, to);
   to->set_limit(from.limit);
   to->set_now_ms(from.now_ms);
 }
@@ -219,6 +228,11 @@ void encode_body(const HomeProbe& from, pb::PeerMessage* out) {
   pb::HomeProbe* to = out->mutable_home_probe();
   to->set_id(from.id);
   to->set_home_epoch(from.home_epoch);
+  out->set_partition_version(from.partition_version);
+  to->set_for_quorum(from.is_for_quorum);
+  to->set_wants_clock(from.wants_clock);
+  to_pb(from.clock, to->mutable_clock());
+  to->set_required_ms(from.required_ms);
 }
 
 void encode_body(const HomeStatus& from, pb::PeerMessage* out) {
@@ -227,6 +241,8 @@ void encode_body(const HomeStatus& from, pb::PeerMessage* out) {
   to_pb(from.clock, to->mutable_clock());
   to->set_hlc(from.hlc.word);
   if (from.ready_epoch) to->set_ready_epoch(*from.ready_epoch);
+  to->set_for_quorum(from.is_for_quorum);
+  to->set_confirmed(from.is_confirmed);
 }
 
 void encode_body(const Broadcast& from, pb::PeerMessage* out) {
@@ -269,8 +285,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
   if (is_redis(to->operation) && !from.request_token().empty())
     return malformed("MutateRequest.request_token: must be empty for a Redis command");
   to->is_resp3 = from.resp3();
-  to->member_digest = from.member_digest();
-  to->digest_covers_all_members = from.recounted();
+  to->quorums = decode_quorums(from.quorums());
   to->key = from.key();
   to->value = from.value();
   to->elements.assign(from.elements().begin(), from.elements().end());
@@ -302,8 +317,6 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutationReply* to) {
   to->result = from.result();
   to->is_in_progress = from.in_progress();
   to->needs_read = from.needs_read();
-  to->unconfirmed_subkeys.assign(from.unconfirmed_subkeys().begin(),
-                                 from.unconfirmed_subkeys().end());
   return absl::OkStatus();
 }
 
@@ -321,7 +334,10 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyRead* to) {
   to->single_replica = from.single_replica();
   to->max_bytes = from.limit_bytes();
   to->home_role = HomeRole(from.home_role());
-  to->scan = MemberScan(from.scan());
+  to->program = from.program();
+  if (!to->program.empty()) to->operation = Operation::kRedisRead;
+  to->is_resp3 = from.resp3();
+  to->quorums = decode_quorums(from.quorums());
   to->subkeys.assign(from.subkeys().begin(), from.subkeys().end());
   return decode_context(from.context(), &to->causal_context);
 }
@@ -336,6 +352,9 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyReadReply* to) {
   to->node = message.from_node();
   to->base = vector_from_pb(from.base());
   to->is_stale = from.stale();
+  to->result = from.result();
+  to->next = from.next();
+  to->missing_owners.assign(from.missing_owners().begin(), from.missing_owners().end());
   to->required_bytes = from.required_bytes();
   to->has_version_changed = from.moved();
   return decode_entries(from, &to->state);
@@ -347,6 +366,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyList* to) {
   to->placement = placement_of(message);
   to->bucket = from.bucket_id();
   to->after = from.after();
+  to->quorums = decode_quorums(from.quorums());
   to->limit = from.limit();
   to->now_ms = from.now_ms();
   to->home_role = HomeRole(from.home_role());
@@ -394,7 +414,9 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyAck* to) {
 
 absl::Status decode_body(const pb::PeerMessage& message, HomeProbe* to) {
   const pb::HomeProbe& from = message.home_probe();
-  *to = {message.from_node(), placement_of(message), from.id(), from.home_epoch()};
+  *to = {message.from_node(), placement_of(message),       from.id(),
+         from.home_epoch(),   from.for_quorum(),           message.partition_version(),
+         from.wants_clock(),  clock_from_pb(from.clock()), from.required_ms()};
   return absl::OkStatus();
 }
 
@@ -403,6 +425,8 @@ absl::Status decode_body(const pb::PeerMessage& message, HomeStatus* to) {
   *to = {message.from_node(), placement_of(message), from.id(), clock_from_pb(from.clock()),
          Hlc{from.hlc()}};
   if (from.has_ready_epoch()) to->ready_epoch = from.ready_epoch();
+  to->is_for_quorum = from.for_quorum();
+  to->is_confirmed = from.confirmed();
   return absl::OkStatus();
 }
 

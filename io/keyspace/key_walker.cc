@@ -32,7 +32,8 @@ class KeyPresence {
     if (bucket_.is_redis() || subkey == crdt::meta_subkey()) {
       header_.set(subkey, std::move(entry));
     } else {
-      is_visible_ = types::data_type(bucket_).is_visible(subkey, *entry, now_ms_);
+      is_visible_ = types::data_type(bucket_).is_visible(
+          {{KeyEntry{std::string(subkey), std::move(entry)}}}, now_ms_);
     }
   }
 

@@ -167,7 +167,7 @@ TEST_CASE("bucket update: a SCAN with a quorum waits only briefly for a silent r
   cluster.run_for(10'000);
   // The replica keeps sending heartbeats, so that it is not suspected.
   cluster.link_filter = [](size_t from, size_t, const pb::PeerMessage& m) {
-    return from == 2 && m.has_list_reply();
+    return from == 2 && m.has_home_status();
   };
   ClientRequest scan;
   scan.operation = Operation::kRedisScan;

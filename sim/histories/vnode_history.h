@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "core/vnode/testing/vnode_harness.h"
+#include "sim/histories/history_checker.h"
 #include "sim/histories/peer_message_fuzzer.h"
 #include "sim/random/chooser.h"
-#include "sim/replay/history_checker.h"
 
 namespace vordb::sim {
 

@@ -1,6 +1,5 @@
 // Authorization checks against the users and grants in a configuration (C31). Buckets are matched
 // by name, so the result does not reveal whether a bucket exists.
-// Labels such as C31 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <string_view>

@@ -1,6 +1,5 @@
 // Configuration operations on users (C30). An operation describes the change rather than the
 // resulting record, so concurrent grants do not overwrite each other.
-// Labels such as C30 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,4 @@
 // The members whose majority decides on the next configuration.
-// Labels such as C2 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <vector>

@@ -1,7 +1,6 @@
 // Functions that change the home replicas in a configuration (H1, H5). The home of a placement is
 // the owner that orders its Redis commands in one site. A member that is shutting down is marked as
-// stopping until it has restarted, and does not become a home meanwhile. Labels such as H1 refer to
-// rules in docs/internals/homes.md.
+// stopping until it has restarted, and does not become a home meanwhile.
 #pragma once
 
 #include <cstdint>

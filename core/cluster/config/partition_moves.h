@@ -2,7 +2,6 @@
 // move: the pending owners copy the data from the current owners, and then replace them in the
 // cutover. A move is identified by the epoch at which it began. The parameter `next` is the
 // configuration being built.
-// Labels such as C17 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstddef>

@@ -1,6 +1,5 @@
 // Quorum arithmetic. Replication depends on these overlap rules, so they are verified at compile
 // time for every group of up to nine members.
-// Labels such as C18 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,5 @@
 // Paxos ballots and acceptor state: the promised ballot and the accepted value. The state must be
 // durable before the acceptor responds (C3, C4).
-// Labels such as C3 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <compare>

@@ -2,7 +2,6 @@
 // Changes are proposed one at a time (C7). The requester gets a response once every local shard
 // uses the resulting configuration. A request to leave completes only when the member has handed
 // off all its data and a majority has stored its removal (C9).
-// Labels such as C7 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -5,8 +5,6 @@
 // 3. install() persists the chosen configuration. Other members receive it as an update.
 // 4. on_installed() sends the configuration to the shards and to the other members.
 // 5. on_shard_epoch() responds to the requester once all shards use the configuration.
-//
-// Labels such as C5 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

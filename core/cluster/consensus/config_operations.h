@@ -1,7 +1,6 @@
 // Configuration operations: pure functions from one configuration to the next. Members propose
 // operations rather than results (C7). If a competing operation is chosen first, the losing
 // operation is reapplied to the new configuration, where its precondition may no longer hold.
-// Labels such as C7 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstddef>

@@ -5,7 +5,6 @@
 //
 // For safety, the caller must persist all earlier votes before it sends `responses`, and must
 // persist `chosen_configuration` before it uses it.
-// Labels such as C1 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

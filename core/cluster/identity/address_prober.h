@@ -3,7 +3,6 @@
 // A member that restarts at a new address cannot record it in the configuration until other members
 // can reach it. So, while any member is unreachable, a node probes every candidate address. An
 // address is verified when a response echoes a random nonce that was sent only to that address.
-// Labels such as C27 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,6 @@
 // candidate address of a missing member with a handshake of four messages (AddressProber, C27).
 // Each side uses the handshake to decide which process of the other to accept (PeerProcessTracker)
 // and whether it may serve itself (CloneDetector, C24).
-// Labels such as C24 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

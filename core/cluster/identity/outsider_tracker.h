@@ -4,8 +4,6 @@
 // - a new member, whose admission this node has missed,
 // - a node that joined after the backup from which this cluster was restored (C38), or
 // - a member of another cluster (C37).
-//
-// Labels such as C37 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,6 @@
 // (C37), or another history of its own cluster (C38), regards it as a member. If clients expect
 // that other cluster at this address, the node is displaced: it keeps its data, but rejects
 // requests.
-// Labels such as C37 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <string>

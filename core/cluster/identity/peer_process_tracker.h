@@ -4,7 +4,6 @@
 // A disk and its clone can run as two processes with the same member number. To avoid counting
 // both, a node accepts one process per member until that process ends, and ignores messages from
 // any other (C24).
-// Labels such as C24 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

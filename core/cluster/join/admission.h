@@ -1,5 +1,4 @@
 // The member's side of a join: admits the node that sends a join request (C8).
-// Labels such as C8 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include "core/cluster/node/context.h"

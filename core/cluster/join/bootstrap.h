@@ -8,7 +8,6 @@
 // the leader's disk and never changes it. Once all members are bound, the leader creates the entry.
 // A member accepts only an entry that carries the leader's disk ID and lists its own. A leader that
 // loses its disk therefore cannot create a second cluster.
-// Labels such as C28 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,6 @@
 // Creates a cluster together with other empty nodes: performs the I/O of the Bootstrap state
 // machine (C28). The node becomes a member by persisting its identity and the first configuration
 // in one batch. It then helps the initial members that are still bootstrapping.
-// Labels such as C28 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <optional>

@@ -2,7 +2,6 @@
 // nodes. Empty nodes bootstrap a cluster only when a distinct empty node with the same settings has
 // responded at every address (C28). An unresponsive address could belong to an existing cluster,
 // and a second cluster must not be created.
-// Labels such as C28 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

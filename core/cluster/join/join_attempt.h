@@ -1,7 +1,6 @@
 // The state machine for one attempt of this node to join a cluster (C8): it sends join requests to
 // the seeds in turn and processes the replies. A node joins when it first starts, at an operator's
 // request, or to rejoin its cluster after discarding its data.
-// Labels such as C8 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstddef>

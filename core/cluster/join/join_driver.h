@@ -7,8 +7,6 @@
 // 3. It erases its store, in the batch that persists the configuration that admits it. Nothing
 //    changes before that batch.
 // 4. It confirms its join, and only then votes and owns partitions (C8).
-//
-// Labels such as C8 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <memory>

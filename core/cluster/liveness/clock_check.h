@@ -1,7 +1,6 @@
 // Compares the local clocks with those of the peers (see ClockMonitor), and tells the shards the
 // cluster time (C33). A node whose timestamps are too far ahead is quarantined: it rejects requests
 // and sends no data (C35).
-// Labels such as C33 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -9,7 +9,6 @@
 // A node without a reachable peer has to use its wall clock unchecked, and may store timestamps
 // that are far in the future. The monitor therefore also tracks the node's HLC. After every start,
 // the node sends no data until a peer confirms that this HLC is not too far ahead (C35).
-// Labels such as C33 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,6 @@
 // The heartbeat-based failure detector. For each other member it tracks the time of the last
 // message, the configuration epoch in use and the reported health. From these it derives the
 // suspected members, which are not expected to respond to requests.
-// Labels such as C24 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <algorithm>

@@ -2,7 +2,6 @@
 // Every message shows the epoch of its sender, so this feature also sends the configuration to
 // members that lag, and requests it from those that are ahead. Any of these messages may be lost,
 // so all are repeated.
-// Labels such as C34 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

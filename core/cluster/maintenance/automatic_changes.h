@@ -1,6 +1,5 @@
 // The configuration changes that a member proposes automatically: confirming its join (C8),
 // removing members that have finished leaving, and updating its own status, location and features.
-// Labels such as C8 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <vector>

@@ -1,7 +1,6 @@
 // Moves home replicas away from this node before it shuts down, and back after it has restarted
 // (H5). A home is the owner that orders the Redis commands of a placement. The shards propose the
 // moves in their reports, and this feature turns them into configuration changes.
-// Labels such as H5 refer to rules in docs/internals/homes.md.
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,6 @@
 //
 // Members report their progress to one member, which proposes the configuration changes. Each
 // report carries the sender's full state and is repeated, so lost reports do no harm.
-// Labels such as C19 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,5 @@
 // The state of this node that all features of the membership actor share: its identity, the latest
 // durable configuration, and the commits in flight.
-// Labels such as C6 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -5,7 +5,6 @@
 //
 // Only processes that served requests are compared. A process that never served has made no Paxos
 // promises, and counting its boot number would misidentify a healthy disk as a clone.
-// Labels such as C24 refer to rules in docs/internals/membership.md, and H5 to homes.md.
 #pragma once
 
 #include <cstddef>

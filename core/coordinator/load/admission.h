@@ -1,7 +1,6 @@
 // Admission control (I8). A coordinator runs a limited number of requests at once, so that their
 // latency stays below the retry delay and the timeouts however high the load is. Further requests
 // wait here, before any work is spent on them.
-// Labels such as I8 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <algorithm>

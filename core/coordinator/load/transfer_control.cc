@@ -58,11 +58,11 @@ void TransferControl::record_duration(const RequestState& pending, const Turn& t
 void TransferControl::release_when_replicated(OpId op, const RequestState& pending,
                                               const Turn& turn) {
   const QuorumState& quorum = *pending.quorum;
-  if (!quorum.mutation) {
+  if (!quorum.write) {
     completed_read_bytes_ += pending.reserved_bytes;
     return;
   }
-  if (!quorum.is_applied() || !quorum.mutation->wants_acks)
+  if (!quorum.is_applied() || !quorum.write->mutation.wants_acks)
     return budget_.release(pending.reserved_bytes);
   Replication& replication = replications_[op];
   replication.bytes = pending.reserved_bytes;

@@ -1,7 +1,6 @@
 // Chooses the owner that executes a Redis request (H3, H4). That is the placement's home, unless it
 // has failed. All coordinators then prefer the same other owner, so that commands usually stay in
 // one order during a failure too.
-// Labels such as H3 refer to rules in docs/internals/homes.md.
 #pragma once
 
 #include "core/api/home.h"

@@ -6,7 +6,6 @@
 #include "core/base/assert.h"
 #include "core/base/sort_unique.h"
 #include "core/crdt/merge.h"
-#include "core/types/redis/data/key_layout.h"
 
 namespace vordb::coordinator {
 
@@ -23,10 +22,7 @@ std::optional<std::string> common_end(std::span<const OwnerResponse> responses) 
   std::optional<std::string> end;
   for (const OwnerResponse& response : responses) {
     if (!response.more || !response.state || response.state->entries.empty()) continue;
-    std::string last = response.state->entries.back().subkey;
-    // Redis members are ordered by a hash of their name, their position. A page is complete through
-    // the position of its last entry.
-    if (!redis::is_header(last)) last = redis::position_end(last);
+    const std::string& last = response.state->entries.back().subkey;
     if (!end || last < *end) end = last;
   }
   return end;

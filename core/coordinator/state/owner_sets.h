@@ -6,7 +6,6 @@
 // A node that was removed from the cluster stays in the sets, so that the quorum size does not
 // shrink, but its responses never count. A node that returns with another disk gets a new node
 // number, so acknowledgements from its old disk do not count either.
-// Labels such as C11 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

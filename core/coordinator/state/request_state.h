@@ -6,7 +6,6 @@
 // another on the coordinator's request. merge_responses.h defines when an owner is "up to date".
 // To write back entries is to push them until W owners hold them. A partition has two owner sets
 // while it moves. The ByteBudget limits the total size of the large values in flight.
-// Rules C1 to C38 are in docs/internals/membership.md, and the D and I rules in replication.md.
 #pragma once
 
 #include <algorithm>
@@ -42,15 +41,6 @@ enum class Stage : uint8_t {
   kWritingBack,     // waiting until W owners have stored the state that the reply reports
 };
 
-// The commands of a Redis read, which the coordinator runs on the entries that the owners return.
-struct RedisRead {
-  std::string commands;
-  bool is_resp3 = false;
-  uint64_t seed = 0;       // for commands that return random elements
-  std::string page_begin;  // the subkey at which a paginated read continues; empty: first page
-  VORDB_FIELDS(RedisRead, commands, is_resp3, seed, page_begin)
-};
-
 // Determines whether a write that only some responses have was removed, or lost by a disk (D24).
 // The owners without the write push the entry, and the others accept or reject the removal.
 struct RemovalCheck {
@@ -60,80 +50,105 @@ struct RemovalCheck {
   VORDB_FIELDS(RemovalCheck, contestants, rejectors, holders)
 };
 
-// The progress of a request that may involve several owners.
-struct QuorumState {
-  Stage stage = Stage::kReadingOne;
-  OwnerSets sets;                       // the owners for the current attempt
-  uint8_t responses_needed = 1;         // read responses required per owner set
-  uint8_t w = 1;                        // the write quorum W, required in each owner set
-  bool is_strict = false;               // whether this is a read with W + R > N
-  bool is_checking_set_exists = false;  // whether it is checking that a set exists (probe_set())
-  bool needs_read = false;              // whether a quorum read precedes the mutation (C16, D19)
-  bool wants_all_replicas = false;      // whether the read waits for every reachable owner
-  uint64_t all_replicas_until_us = 0;   // the monotonic time at which that wait ends
-  bool may_read_whole_key = true;       // false once a Redis key proved too large to read in full
-
-  HomeRoute home;  // for a Redis request: the owner that must execute it
-
-  KeyRead read;  // the read that is sent to owners
+// The owners' responses to the read of a key, for a client or before a mutation.
+struct ReadResponses {
+  bool wants_all_replicas = false;     // whether the read waits for every reachable owner
+  uint64_t all_replicas_until_us = 0;  // the monotonic time at which that wait ends
   // The writes that the client has already seen, which the result must include. May be null.
   std::shared_ptr<const CausalToken> causal_context;
-  Box<KeyMutation> mutation;
-  Box<RedisRead> redis_read;
-
-  // The largest quorum that any stage of the request needs.
-  unsigned largest_quorum() const {
-    return mutation && !needs_read ? w : std::max(w, responses_needed);
-  }
-  // Whether the partition has too few owners for the quorum until its move to other nodes ends.
-  bool awaits_handoff() const { return sets.max_quorum() < largest_quorum(); }
-
-  // ---- reads
-  Box<RemovalCheck> removal_check;  // set once the responses have disagreed on a removal
-  bool has_repeated_read = false;   // after a removal check
-  OwnerMask outvoted_owners = 0;    // owners whose copy of the key a majority has found corrupt
-  OwnerMask tried_owners = 0;       // owners to skip, because they were already tried or failed
-  OwnerMask responders = 0;         // the owners that have an item in `responses`
+  OwnerMask responders = 0;  // the owners that have an item in `responses`
   std::vector<OwnerResponse> responses;
-  CausalToken merged_token;          // union of the responses' causal contexts
-  std::optional<ClientError> error;  // the last error from an owner
-  void clear_responses() {
-    removal_check = {};
-    responders = 0;
-    responses.clear();
-    merged_token = CausalToken{read.placement, {}, {}};
-  }
+  CausalToken merged_token;         // union of the responses' causal contexts
+  Box<RemovalCheck> removal_check;  // set once the responses have disagreed on a removal
+  OwnerMask outvoted_owners = 0;    // owners whose copy of the key a majority has found corrupt
 
   bool is_checking_removal() const { return removal_check && removal_check->holders == 0; }
+  VORDB_FIELDS(ReadResponses, wants_all_replicas, all_replicas_until_us, causal_context, responders,
+               responses, merged_token, removal_check, outvoted_owners)
+};
 
-  // ---- pushes, in the stages kRepairingOwner and kWritingBack
+// The progress of a push, in the stages kRepairingOwner and kWritingBack.
+struct PushProgress {
   std::vector<std::string> subkeys;  // the entries to push
   OwnerMask senders = 0;             // the owners that push their copies of these entries
   OwnerMask entry_holders = 0;       // the owners that need no push, because they are up to date
   // For each owner in `sets.nodes`, the senders whose pushes it has acknowledged. An owner is up to
   // date once it has acknowledged all senders.
   std::vector<OwnerMask> acked_senders;
+  VORDB_FIELDS(PushProgress, subkeys, senders, entry_holders, acked_senders)
+};
 
-  // ---- the mutation
+// The state that only a client's read has (reader.h). All false for a mutation.
+struct ReadState {
+  bool is_strict = false;               // whether W + R > N
+  bool is_checking_set_exists = false;  // whether it is checking that a set exists (probe_set())
+  bool has_repeated_read = false;       // after a removal check
+  VORDB_FIELDS(ReadState, is_strict, is_checking_set_exists, has_repeated_read)
+};
+
+// The state that only a mutation has (writer.h).
+struct WriteState {
+  KeyMutation mutation;
+  bool needs_read = false;         // whether a quorum read precedes the mutation (C16, D19)
   NodeNumber mutator = 0;          // the owner that executes the mutation
+  crdt::Dot dot;                   // the unique ID that `mutator` gave to it; zero for a no-op
   OwnerMask mutation_holders = 0;  // the owners that have stored it
   bool was_resent = false;         // if true, a rejection does not prove that nothing was applied
   bool ignore_acks = false;        // true if the owners changed after the mutation was sent
   // The entries to write back if the mutation turns out to be a no-op. For the deletion of a
-  // set or counter, these are all entries that the quorum read returned. For a Redis write, they
-  // are the returned entries for which fewer than W owners were up to date.
+  // set or counter, these are all entries that the quorum read returned.
   std::vector<std::string> write_back_if_no_op;
   // The subset of `write_back_if_no_op` to write back even if the mutation has an effect,
   // because replicating the mutation might not remove these entries from the other owners. Either
   // - the entry exists, but `mutator` was not up to date for it, or
   // - the entry was already removed, but fewer than W owners had seen the removal.
   std::vector<std::string> write_back_always;
-  crdt::Dot dot;  // the unique ID that `mutator` gave to the mutation
-  bool is_applied() const { return dot.counter != 0; }  // false for a no-op
-  bool may_be_applied() const { return stage == Stage::kMutating || is_applied(); }
+  VORDB_FIELDS(WriteState, mutation, needs_read, mutator, dot, mutation_holders, was_resent,
+               ignore_acks, write_back_if_no_op, write_back_always)
+};
+
+// The progress of a request that may involve several owners. Reads and mutations share two
+// procedures, each with its own state: reading from owners, and pushing entries between them.
+struct QuorumState {
+  Stage stage = Stage::kReadingOne;
+  OwnerSets sets;                    // the owners for the current attempt
+  uint8_t responses_needed = 1;      // read responses required per owner set
+  uint8_t w = 1;                     // the write quorum W, required in each owner set
+  HomeRoute home;                    // for a Redis request: the owner that must execute it
+  OwnerMask tried_owners = 0;        // owners to skip, because they were already tried or failed
+  std::optional<ClientError> error;  // the last error from an owner
+  uint64_t retry_us = UINT64_MAX;    // the monotonic time at which the current stage is retried
+  uint8_t retry_round = 0;           // the number of retries so far, for exponential backoff
+
+  ReadState client_read;
+  Box<WriteState> write;  // null for a read
+
+  KeyRead read;  // the read that is sent to owners
+  ReadResponses reads;
+  PushProgress push;
 
   ClientReply reply;             // sent when the request completes
   Box<Observation> observation;  // the writes in the reply that the local replica may lack (D19)
+
+  // The largest quorum that any stage of the request needs.
+  unsigned largest_quorum() const {
+    return std::max({w, write && !write->needs_read ? w : responses_needed, owner_quorums().read,
+                     owner_quorums().write});
+  }
+  const OwnerQuorums& owner_quorums() const {
+    return write ? write->mutation.quorums : read.quorums;
+  }
+  // Whether the partition has too few owners for the quorum until its move to other nodes ends.
+  bool awaits_handoff() const { return sets.max_quorum() < largest_quorum(); }
+  NodeNumber mutator() const { return write ? write->mutator : 0; }
+  bool is_applied() const { return write && write->dot.counter != 0; }  // false for a no-op
+  bool may_be_applied() const { return stage == Stage::kMutating || is_applied(); }
+  void clear_responses() {
+    reads.removal_check = {};
+    reads.responders = 0;
+    reads.responses.clear();
+    reads.merged_token = CausalToken{read.placement, {}, {}};
+  }
 
   // The owners from which the current stage expects a response.
   OwnerMask awaited_replicas() const {
@@ -142,27 +157,20 @@ struct QuorumState {
         return 0;
       case Stage::kMutating:
       case Stage::kRepairingOwner:
-        return sets.bit(mutator);
+        return sets.bit(write->mutator);
       case Stage::kReadingOne:
       case Stage::kReadingQuorum:
-        return sets.members & ~responders;
+        return sets.members & ~reads.responders;
       case Stage::kCollecting:
-        return sets.members & ~mutation_holders;
+        return sets.members & ~write->mutation_holders;
       case Stage::kWritingBack:
-        return sets.members & ~entry_holders;
+        return sets.members & ~push.entry_holders;
     }
     return 0;
   }
 
-  uint64_t retry_us = UINT64_MAX;  // the monotonic time at which the current stage is retried
-  uint8_t retry_round = 0;         // the number of retries so far, for exponential backoff
-  VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, is_strict, is_checking_set_exists,
-               needs_read, wants_all_replicas, all_replicas_until_us, may_read_whole_key, home,
-               read, causal_context, mutation, redis_read, removal_check, has_repeated_read,
-               outvoted_owners, tried_owners, responders, responses, merged_token, error, subkeys,
-               senders, entry_holders, acked_senders, mutator, mutation_holders, was_resent,
-               ignore_acks, write_back_if_no_op, write_back_always, dot, reply, observation,
-               retry_us, retry_round)
+  VORDB_FIELDS(QuorumState, stage, sets, responses_needed, w, home, tried_owners, error, retry_us,
+               retry_round, client_read, write, read, reads, push, reply, observation)
 };
 
 // The state of a key listing (key_lister.h). Each partition is a separate operation (ListingPart).
@@ -175,18 +183,18 @@ struct ListingState {
   std::vector<std::string> keys;  // the keys collected for the reply
   uint64_t key_bytes = 0;         // their total size
   uint64_t skipped_keys = 0;      // the deleted and expired keys that the owners have scanned
-  // Whether each partition is listed on all reachable owners instead of one. The five fields that
+  // Whether each partition is listed on all reachable owners instead of one. The four fields that
   // follow apply only in this case.
   bool wants_all_replicas = false;
-  bool needs_quorum_only = false;  // the other owners are awaited only briefly
-  bool replicas_agree = true;      // see ClientReply
-  uint8_t min_responses = 1;       // the number of owners that must respond for each partition
+  bool replicas_agree = true;  // see ClientReply
+  uint8_t min_responses = 1;   // the number of owners that must respond for each partition
   std::vector<NodeNumber> missing_nodes;  // unreachable owners, which are not waited for again
   uint32_t max_parts = 1;   // the number of partitions that may be queried concurrently
   bool needs_home = false;  // whether each partition is listed on its home (H1)
+  OwnerQuorums quorums;
   VORDB_FIELDS(ListingState, bucket, replication_n, limit, parts, next_partition, keys, key_bytes,
-               skipped_keys, wants_all_replicas, needs_quorum_only, replicas_agree, min_responses,
-               missing_nodes, max_parts, needs_home)
+               skipped_keys, wants_all_replicas, replicas_agree, min_responses, missing_nodes,
+               max_parts, needs_home, quorums)
 };
 
 // The state of the query for one partition of a key listing.
@@ -256,19 +264,17 @@ struct RequestState {
   // read that began without overlapping quorums has no guarantee, and stays as it is.
   void raise_quorums(const Configuration& configuration) {
     const Bucket* bucket = configuration.bucket(quorum_bucket);
-    if (!bucket || !(mutates(operation) || quorum->is_strict)) return;
+    if (!bucket || !(mutates(operation) || quorum->client_read.is_strict)) return;
     quorum->w = std::max(quorum->w, bucket->config.write_quorum);
     quorum->responses_needed = std::max({quorum->responses_needed, bucket->config.read_quorum,
-                                         quorum->is_strict ? quorum->w : uint8_t{1}});
+                                         quorum->client_read.is_strict ? quorum->w : uint8_t{1}});
   }
   // The Redis bucket that now has the name `database`, or null.
   const Bucket* current_database(const Configuration& configuration) const {
     const Bucket* bucket = configuration.bucket(std::string_view(database));
-    return bucket && bucket->is_redis() ? bucket : nullptr;
+    return bucket && bucket->config.type == type ? bucket : nullptr;
   }
-  bool has_single_entry() const {
-    return types::data_type(type).layout() == types::Layout::kSingleEntry;
-  }
+  bool has_single_entry() const { return types::data_type(type).layout().is_single_entry(); }
   // The time since the timeout began.
   uint64_t elapsed_us(const Turn& turn) const {
     return turn.env.clock.monotonic_us() + timeout_us(operation, turn) - deadline_us;

@@ -71,7 +71,7 @@ OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn) {
     OwnerMask worst = 0;
     int worst_penalty = 0;
     for (const NodeNumber node : sets.nodes) {
-      if (node == quorum.mutator) continue;  // it executes the mutation, so it always stays
+      if (node == quorum.mutator()) continue;  // it executes the mutation, so it always stays
       const int penalty = routing_penalty(node, sets, preferred, kBrokenQuorumLinkPenalty, turn);
       if (penalty <= worst_penalty || (sets.bit(node) & preferred) == 0) continue;
       worst = sets.bit(node);
@@ -82,6 +82,15 @@ OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn) {
       return preferred | suspected;
     preferred &= ~worst;
   }
+}
+
+// A request with an r below the bucket's R gets no consistency guarantee.
+OwnerQuorums owner_quorums(const Bucket& bucket, uint32_t r) {
+  if (!types::data_type(bucket).layout().runs_programs) return {};
+  const uint8_t read = r == 0 ? bucket.config.read_quorum : uint8_t(r);
+  if (is_strict(bucket) && read >= bucket.config.read_quorum)
+    return {read, bucket.config.write_quorum};
+  return {.read = read > 1 ? read : uint8_t{0}};
 }
 
 uint64_t network_time_us(const QuorumState& quorum, const Turn& turn) {
@@ -95,8 +104,13 @@ uint64_t network_time_us(const QuorumState& quorum, const Turn& turn) {
   const auto quorum_us = [&](size_t size) { return times_us[std::min(size, times_us.size() - 1)]; };
   const uint64_t read_us =
       std::max(quorum_us(quorum.responses_needed), time_us(quorum.home.executor()));
-  if (!quorum.mutation) return read_us;
-  return (quorum.needs_read ? read_us : 0) + std::max(quorum_us(quorum.w), time_us(quorum.mutator));
+  // The executor's distances to the other owners are unknown, so the longest one is assumed.
+  const OwnerQuorums& obtained = quorum.owner_quorums();
+  const uint64_t owner_us =
+      times_us.back() * (uint64_t{obtained.read > 1} + uint64_t{obtained.write > 1});
+  if (!quorum.write) return owner_us + read_us;
+  return owner_us + (quorum.write->needs_read ? read_us : 0) +
+         std::max(quorum_us(quorum.w), time_us(quorum.write->mutator));
 }
 
 void LocalReplicas::avoid(PlacementId placement, const Turn& turn) {

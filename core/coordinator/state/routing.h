@@ -1,6 +1,6 @@
 // Finds the owners of a key, and chooses among them by their health. A placement is a partition at
 // one replication factor. While it moves, it has next owners too, and needs a quorum among both the
-// current and the next ones. Rules C1 to C38 are in docs/internals/membership.md.
+// current and the next ones.
 #pragma once
 
 #include <cstdint>
@@ -27,6 +27,10 @@ inline bool needs_home(const ClientRequest& request) {
   return is_redis(request.operation) &&
          (mutates(request.operation) || (!request.allows_stale && !request.all_replicas));
 }
+
+// Returns the quorums that the owner obtains which executes a program or listing in `bucket` (H7).
+// They are 0 for the types that run no programs. `r` is that of the request, or 0.
+OwnerQuorums owner_quorums(const Bucket& bucket, uint32_t r);
 
 // Returns the placement of a key, where `key_hash` is its ring_hash().
 PlacementId placement_of(const Bucket& bucket, std::string_view key, uint64_t key_hash,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/api/caught_errors.h"
 #include "core/redis/job.h"
 #include "core/redis/unsupported.h"
 #include "core/types/redis/commands/functions.h"
@@ -391,6 +392,7 @@ bool RedisConnection::complete(uint32_t number, ClientReply&& reply) {
     job_timing_ = reply.timing;
   }
   if (reply.operation == Operation::kRedisWrite) {
+    redis::take_caught_errors(reply.value, reply.items);
     for (const std::string& caught : reply.items) record_unsupported(/*command=*/nullptr, caught);
   }
   session_.complete(number, std::move(reply));

@@ -63,7 +63,7 @@ void ChangeWriter::store(const KeyTask& task, const types::DataType& type,
           Change{task.bucket, task.hash, task.key, change.subkey, entry});
     }
   }
-  // A Redis key is queued as a whole, under the name of its summary entry.
+  // A key with a summary is queued as a whole, under the name of its summary entry.
   if (edit.old_due_time != edit.new_due_time) {
     move_gc_queue_row(entry_name(task.bucket, task.key, crdt::kSummarySubkey), edit.old_due_time,
                       edit.new_due_time);
@@ -187,7 +187,8 @@ void ChangeWriter::write_log(const KeyTask& task, const LoggedDot& logged_dot) {
                   group.batch);
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   // Tasks on keys that can expire search the log, so has_uncommitted_log() must find this record.
-  if (!bucket || !(bucket->has_expiry_entries() || bucket->is_redis())) return;
+  if (!bucket || !(bucket->has_expiry_entries() || types::data_type(*bucket).layout().has_summary))
+    return;
   group.logged_keys.push_back({task.bucket, task.key, affects_data, logged_dot.is_purge});
 }
 

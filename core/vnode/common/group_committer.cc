@@ -147,7 +147,7 @@ void GroupCommitter::record_durable(const CommitGroup& group) {
     const bool cached =
         turn.cache.update(change.hash, change.bucket, change.key, change.subkey, change.entry);
     if (!cached && (change.subkey == crdt::kRegisterSubkey || change.is_whole_key) &&
-        vnode.uncommitted.entries_of_key(change.bucket, change.key).empty() &&
+        !vnode.uncommitted.has_entries_of(change.bucket, change.key) &&
         !turn.env.buggify(VnodeFaultPoint::kSkipCachingWrite)) {
       // This entry is the complete key, as for any register. It is not cached if a later batch
       // changes it, because a disk read may already have returned the newer value.

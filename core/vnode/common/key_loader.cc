@@ -8,47 +8,34 @@
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
 #include "core/vnode/common/change_writer.h"
-#include "core/vnode/common/redis_loader.h"
+#include "core/vnode/common/entry_loader.h"
 #include "proto/storage.pb.h"
 
 namespace vordb::vnode {
 
+namespace {
+
+EntryLoader entry_loader(const Component& component, KeyTask& task) {
+  return {component,
+          Component::type_of(component.turn.configuration.bucket(task.bucket)),
+          {task.bucket, task.hash, task.key, task.load.entries, task.load.state}};
+}
+
+}  // namespace
+
 void KeyLoader::plan(KeyTask& task, types::LoadPlan&& plan) const {
-  using Range = types::LoadPlan::Range;
-  KeyLoadState& load = task.load = KeyLoadState{};
-  load.seed = plan.seed;
-  if (plan.selection) {
-    load.redis = Box<RedisLoad>::make();
-    load.redis->selection = *std::move(plan.selection);
-    // Only a client's command can be rejected as too large. It may always load 32 MiB.
-    if (std::holds_alternative<MutateTask>(task.action))
-      load.redis->max_bytes = std::max<uint64_t>(2 * turn.options.max_reply_bytes, 32 << 20);
-    return;
-  }
-  load.point_subkeys = std::move(plan.subkeys);
-  load.reads_range = plan.range != Range::kNone;
-  load.range_after = std::move(plan.range_after);
-  if (plan.range == Range::kPage) load.limit = uint32_t(turn.env.knobs.vnode.max_step_entries);
+  task.load = {.entries = EntryLoader::make_load(std::move(plan))};
+  // Only a client's command can be rejected as too large. It may always load 32 MiB.
+  if (std::holds_alternative<MutateTask>(task.action))
+    task.load.entries.max_bytes = std::max<uint64_t>(2 * turn.options.max_reply_bytes, 32 << 20);
 }
 
 types::LoadedKey KeyLoader::loaded_key(KeyTask& task) {
-  KeyLoadState& load = task.load;
-  if (!load.redis) return {load.state, load.has_more, load.last_subkey};
-  const RedisLoad& redis = *load.redis;
-  return {.state = load.state,
-          .has_more = !redis.page_end.empty(),
-          .last_subkey = redis.last_subkey,
-          .selection = &redis.selection,
-          .page_end = redis.page_end,
-          .member_bytes = redis.bytes,
-          .is_too_large = redis.is_too_large};
+  return EntryLoader::loaded_key(task.load.entries, task.load.state);
 }
 
-// Only Redis commands can fail after they have changed the loaded entries. A load without a header
-// is never reused.
-void KeyLoader::discard(KeyTask& task) {
-  if (task.load.redis) task.load.redis->has_header = false;
-}
+// A load without a header is never reused.
+void KeyLoader::discard(KeyTask& task) { task.load.entries.has_header = false; }
 
 // Each phase clears its part of the plan when it is done. After a wait, `read_result` therefore
 // belongs to the first phase that remains.
@@ -61,16 +48,8 @@ LoadProgress KeyLoader::load(KeyTask& task, TaskInput input) {
       return LoadProgress::kWaiting;
     read_result = nullptr;
   }
-  if (load.redis && !load.redis->is_done()) {
-    if (load_selection(task, read_result) == LoadProgress::kWaiting) return LoadProgress::kWaiting;
-    read_result = nullptr;
-  }
-  if (load.reads_range) {
-    if (load_range(task, read_result) == LoadProgress::kWaiting) return LoadProgress::kWaiting;
-    read_result = nullptr;
-  }
-  if (!load.point_subkeys.empty()) {
-    if (load_points(task, read_result) == LoadProgress::kWaiting) return LoadProgress::kWaiting;
+  if (!load.entries.is_done()) {
+    if (load_entries(task, read_result) == LoadProgress::kWaiting) return LoadProgress::kWaiting;
     read_result = nullptr;
   }
   return check_log_indexes(task, read_result);
@@ -82,13 +61,7 @@ LoadProgress KeyLoader::load(KeyTask& task, TaskInput input) {
 void KeyLoader::reuse_previous_load(KeyTask& task, KeyLoadState&& previous) {
   KeyLoadState& load = task.load;
   if (!previous.status.ok()) return;
-  if (load.redis && previous.redis) return RedisLoader::reuse(load, std::move(previous));
-  if (previous.is_complete && load.limit == 0) {
-    load.state = std::move(previous.state);
-    load.is_complete = true;
-    load.reads_range = false;
-    load.point_subkeys.clear();
-  }
+  entry_loader(*this, task).reuse(previous.entries, std::move(previous.state));
   // The previous task may itself have logged a purge (a removal of expired data).
   if (previous.is_log_checked) {
     load.has_log_record = previous.has_log_record ||
@@ -98,40 +71,37 @@ void KeyLoader::reuse_previous_load(KeyTask& task, KeyLoadState&& previous) {
   }
 }
 
-LoadProgress KeyLoader::load_selection(KeyTask& task, ReadResult* read_result) {
-  RedisLoader loader(*this);
-  const RedisLoader::Target target{task.bucket, task.hash, task.key, *task.load.redis,
-                                   task.load.state};
-  while (read_result || loader.needs_read(target)) {
+LoadProgress KeyLoader::load_entries(KeyTask& task, ReadResult* read_result) {
+  EntryLoader loader = entry_loader(*this, task);
+  while (read_result || loader.needs_read()) {
     // Takes `read_result` and clears it, or else issues the read. If that has to wait for the
     // disk, the task is parked and resumes here with the result.
     const std::optional<ReadResult> result =
-        next_result(vnode.tasks, task, read_result, [&] { return loader.next_read(target); });
+        next_result(vnode.tasks, task, read_result, [&] { return loader.next_read(); });
     if (!result) return LoadProgress::kWaiting;
-    loader.consume(target, *result);
+    loader.consume(*result);
   }
-  task.load.status.Update(target.load.status);
+  task.load.status.Update(task.load.entries.status);
   return LoadProgress::kReady;
 }
 
 bool KeyLoader::try_load_member(KeyTask& task, const std::string& member,
                                 std::optional<OpId>* pending_read) {
-  RedisLoader loader(*this);
-  const RedisLoader::Target target{task.bucket, task.hash, task.key, *task.load.redis,
-                                   task.load.state};
-  if (!RedisLoader::try_select_member(target, member)) return false;
+  EntryLoader loader = entry_loader(*this, task);
+  if (!loader.try_select_member(member)) return false;
   // The timestamp of the running mutation must stay above those of its entries.
   const Hlc hlc = vnode.time.last();
-  while (loader.needs_read(target)) {
+  while (loader.needs_read()) {
     const std::optional<ReadResult> result =
-        turn.env.disk.read(actor_id(), vnode.tasks.new_op(), loader.next_read(target));
+        turn.env.disk.read(actor_id(), vnode.tasks.new_op(), loader.next_read());
     if (!result) {
       *pending_read = vnode.tasks.begin_wait(KeyTask::kKind);
       return false;
     }
-    loader.consume(target, *result);
+    loader.consume(*result);
   }
-  return target.load.status.ok() && !target.load.is_too_large && vnode.time.last() == hlc;
+  return task.load.entries.status.ok() && !task.load.entries.is_too_large &&
+         vnode.time.last() == hlc;
 }
 
 LoadProgress KeyLoader::load_stored_result(KeyTask& task, ReadResult* read_result) {
@@ -154,98 +124,6 @@ LoadProgress KeyLoader::load_stored_result(KeyTask& task, ReadResult* read_resul
     load.status = decode_record(result->records[0].key, result->records[0].value, &stored);
     check_corruption(load.status);
     load.stored_result = from_pb(stored);
-  }
-  return LoadProgress::kReady;
-}
-
-// Loads the key's complete state from the cache and applies uncommitted writes to it.
-bool KeyLoader::load_cached(KeyTask& task) {
-  const std::shared_ptr<const KeyState> cached = turn.cache.find(task.hash, task.bucket, task.key);
-  if (!cached || turn.env.buggify(VnodeFaultPoint::kBypassCacheOnLoad)) return false;
-  task.load.state = *cached;
-  for (KeyEntry& entry : vnode.uncommitted.entries_of_key(task.bucket, task.key)) {
-    task.load.state.set(entry.subkey, std::move(entry.entry));
-  }
-  return true;
-}
-
-LoadProgress KeyLoader::load_range(KeyTask& task, ReadResult* read_result) {
-  KeyLoadState& load = task.load;
-  if (!read_result && !load.range_after && load_cached(task)) {
-    load.reads_range = false;
-    return LoadProgress::kReady;
-  }
-  const auto request = [&] {
-    // The key is latched during the read, so only writes that are uncommitted now can differ from
-    // the disk.
-    load.uncommitted_entries = vnode.uncommitted.entries_of_key(task.bucket, task.key);
-    ReadRequest page =
-        range_read(Table::kEntries,
-                   load.range_after ? entry_name(task.bucket, task.key, *load.range_after) + '\0'
-                                    : key_begin(task.bucket, task.key),
-                   key_end(task.bucket, task.key));
-    page.limit_records = load.limit == 0 ? UINT32_MAX : load.limit;
-    if (load.limit == 0) return page;
-    page.limit_bytes = types::kMaxDotBytes;
-    if (turn.env.buggify(VnodeFaultPoint::kSingleEntryDeleteStep)) page.limit_records = 1;
-    return page;
-  };
-  const std::optional<ReadResult> result = next_result(vnode.tasks, task, read_result, request);
-  if (!result) return LoadProgress::kWaiting;
-  consume_range(task, *result);
-  return LoadProgress::kReady;
-}
-
-void KeyLoader::consume_range(KeyTask& task, const ReadResult& result) {
-  KeyLoadState& load = task.load;
-  load.reads_range = false;
-  load.has_more = result.more;
-  load.status.Update(result.status);
-  check_corruption(result.status);
-  for (const Record& record : result.records) {
-    EntryName name;
-    SharedEntry entry = decode(record, &load.status);
-    if (!entry || !parse_entry_name(std::string_view(record.key).substr(kTablePrefixBytes), &name))
-      continue;
-    load.last_subkey = name.subkey;
-    load.state.set(name.subkey, std::move(entry));
-  }
-  const bool whole = load.status.ok() && !load.has_more && !load.range_after;
-  load.is_complete = whole;
-  if (whole && load.uncommitted_entries.empty() &&
-      !turn.env.buggify(VnodeFaultPoint::kSkipCachingLoad)) {
-    turn.cache.put(task.hash, task.bucket, task.key, std::make_shared<KeyState>(load.state));
-  }
-  // The cache holds only durable state, so uncommitted writes within the range are applied last.
-  for (KeyEntry& entry : load.uncommitted_entries) {
-    const bool before = load.range_after && entry.subkey <= *load.range_after;
-    const bool beyond = load.has_more && entry.subkey > load.last_subkey;
-    if (!before && !beyond) load.state.set(entry.subkey, std::move(entry.entry));
-  }
-  load.uncommitted_entries.clear();
-}
-
-LoadProgress KeyLoader::load_points(KeyTask& task, ReadResult* read_result) {
-  KeyLoadState& load = task.load;
-  const bool first_read = !read_result && load.state.entries.empty() && !load.point_subkeys.empty();
-  if (first_read && load_cached(task)) load.point_subkeys.clear();
-  while (!load.point_subkeys.empty()) {
-    const std::string subkey = load.point_subkeys.back();
-    const std::string name = entry_name(task.bucket, task.key, subkey);
-    if (const SharedEntry* newest = read_result ? nullptr : vnode.uncommitted.find(name)) {
-      load.state.set(subkey, *newest);
-      load.point_subkeys.pop_back();
-      continue;
-    }
-    const auto request = [&] { return point_read(Table::kEntries, name); };
-    const std::optional<ReadResult> result = next_result(vnode.tasks, task, read_result, request);
-    if (!result) return LoadProgress::kWaiting;
-    load.point_subkeys.pop_back();
-    load.status.Update(result->status);
-    check_corruption(result->status);
-    if (!result->records.empty()) {
-      load.state.set(subkey, decode(result->records[0], &load.status));
-    }
   }
   return LoadProgress::kReady;
 }

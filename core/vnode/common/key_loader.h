@@ -24,7 +24,7 @@ class KeyLoader : Component {
   void plan(KeyTask& task, types::LoadPlan&& plan) const;
   // Performs or continues the planned reads. Returns kWaiting if it has parked the task.
   LoadProgress load(KeyTask& task, TaskInput input);
-  // Implements types::MemberLoader for a loaded Redis key. Sets `*pending_read` if it has issued a
+  // Implements types::MemberLoader for a loaded key. Sets `*pending_read` if it has issued a
   // read that has not completed. The caller must then park the task on it.
   bool try_load_member(KeyTask& task, const std::string& member, std::optional<OpId>* pending_read);
   // Returns the loaded entries in the form that a data type takes. The result refers into `task`.
@@ -34,12 +34,8 @@ class KeyLoader : Component {
 
  private:
   void reuse_previous_load(KeyTask& task, KeyLoadState&& previous);
-  LoadProgress load_selection(KeyTask& task, ReadResult* read_result);
+  LoadProgress load_entries(KeyTask& task, ReadResult* read_result);
   LoadProgress load_stored_result(KeyTask& task, ReadResult* read_result);
-  LoadProgress load_range(KeyTask& task, ReadResult* read_result);
-  bool load_cached(KeyTask& task);
-  void consume_range(KeyTask& task, const ReadResult& result);
-  LoadProgress load_points(KeyTask& task, ReadResult* read_result);
   LoadProgress check_log_indexes(KeyTask& task, ReadResult* read_result);
 };
 

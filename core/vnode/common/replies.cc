@@ -90,6 +90,7 @@ void reject_without_vnode(const KeyPush& push, NodeNumber self, std::vector<Enve
 }
 
 void reject_without_vnode(const HomeProbe& probe, NodeNumber, std::vector<Envelope>& outbox) {
+  if (probe.is_for_quorum) return;
   outbox.push_back(Envelope{ActorId{ActorKind::kVnode, 0, probe.placement},
                             HomeStatus{.placement = probe.placement, .id = probe.id}, probe.from});
 }

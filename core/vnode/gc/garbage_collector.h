@@ -11,7 +11,6 @@
 // Table::kGcQueue by their *due time*, the earliest time at which they may be collected. The scan
 // of that queue starts a SweepTask (sweeper.h) for each entry whose due time has passed.
 // The *stable time* is the timestamp up to which this owner has merged all writes of all owners.
-// Labels such as D6 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/common/component.h"

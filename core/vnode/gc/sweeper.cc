@@ -20,11 +20,11 @@ bool names_header(const SweepTask& sweep) { return sweep.subkey == crdt::kSummar
 // Smaller values take less space than the tombstone and the log records that would replace them.
 constexpr size_t kMinDiscardedBytes = 256;
 
-// The writes of a Redis key's loaded entries that hold a value or a member.
+// The writes of the loaded entries that hold a value or a member.
 std::vector<const crdt::LiveDot*> data_of(const KeyState& state) {
   std::vector<const crdt::LiveDot*> data;
   for (const KeyEntry& e : state.entries) {
-    if (e.subkey == crdt::kSummarySubkey || e.subkey == crdt::kExpirySubkey) continue;
+    if (e.subkey == crdt::kSummarySubkey || crdt::has_cutoff(e.subkey)) continue;
     for (const crdt::LiveDot& live : e.entry->live) {
       if (!live.payload.is_tombstone) data.push_back(&live);
     }
@@ -61,7 +61,7 @@ void Sweeper::plan(KeyTask& task, const Bucket* bucket) {
   if (bucket && names_header(sweep)) return plan_header(task, type);
   if (sweep.subkey != crdt::meta_subkey())
     return KeyLoader(*this).plan(task, type.plan_replace({sweep.subkey}));
-  KeyLoader(*this).plan(task, type.plan_purge(sweep.resume_after_subkey));
+  KeyLoader(*this).plan(task, types::DataType::plan_purge(sweep.resume_after_subkey));
   // Searches the log for changes of the key's data, which some owner may still lack.
   if (!vnode.is_sole_owner()) search_log(task, vnode.log.data_ranges(task.bucket, task.key));
 }
@@ -71,9 +71,9 @@ void Sweeper::plan_header(KeyTask& task, const types::DataType& type) {
   const SweepTask& sweep = std::get<SweepTask>(task.action);
   const bool purges = may_purge(sweep.due_time, vnode.time.tick(turn.env.clock.now()));
   const bool is_early = vnode.log.has_rows() || is_stable_time_blocked();
-  types::LoadPlan plan =
-      purges || is_early ? type.plan_purge(sweep.resume_after_subkey) : type.plan_replace({});
-  if (is_early) plan.selection->purge_time = Hlc::from_ms(sweep.due_time.ms() + 1);
+  types::LoadPlan plan = purges || is_early ? types::DataType::plan_purge(sweep.resume_after_subkey)
+                                            : type.plan_replace({});
+  if (is_early) plan.selection.purge_time = Hlc::from_ms(sweep.due_time.ms() + 1);
   KeyLoader(*this).plan(task, std::move(plan));
   if (vnode.is_sole_owner()) {
     task.load.is_log_checked = true;
@@ -89,20 +89,18 @@ void Sweeper::search_log(KeyTask& task, std::vector<KeyRange> index_ranges) {
   if (!task.load.has_log_record && vnode.log.has_rows()) task.load.probes = std::move(index_ranges);
 }
 
-// The entry's causality metadata (context) stays until the vnode clock makes it redundant (D6).
 void Sweeper::drop_entry(KeyTask& task, const types::DataType& type) {
   const SweepTask& sweep = std::get<SweepTask>(task.action);
-  const crdt::Entry& entry = *task.load.state.find(sweep.subkey);
-  const types::Stability stability{vnode.stable_time.local, vnode.stable_time.global,
-                                   has_unsealed_gaps()};
-  if (!type.can_drop(entry, stability) || turn.env.buggify(VnodeFaultPoint::kKeepObsoleteEntry)) {
+  const types::Edit edit =
+      turn.env.buggify(VnodeFaultPoint::kKeepObsoleteEntry)
+          ? types::Edit()
+          : type.drop(task.load.state, sweep.subkey,
+                      {vnode.stable_time.local, vnode.stable_time.global, has_unsealed_gaps()});
+  if (edit.changes.empty()) {
     vnode.stable_time.request(sweep.due_time);
     return discard_expired_value(task, type);
   }
-  crdt::Entry rest;
-  rest.context = entry.context;
-  ChangeWriter(*this).store(task, type,
-                            type.replace(task.load.state, {{sweep.subkey, std::move(rest)}}));
+  ChangeWriter(*this).store(task, type, edit);
   ++turn.metrics.keys_purged;
 }
 
@@ -159,7 +157,7 @@ void Sweeper::sweep_header(KeyTask& task, const types::DataType& type) {
   if (!sweep.resume_after_subkey && due_time != sweep.due_time)
     return move_queue_row(task, due_time);
   vnode.stable_time.request(Hlc::from_ms(sweep.due_time.ms() + 1));
-  Selection& selection = task.load.redis->selection;
+  Selection& selection = task.load.entries.selection;
   if (selection.purge_time != Hlc{} && !may_purge_early(task)) {
     selection.purge_time = {};
     if (!may_purge(sweep.due_time, vnode.time.last())) selection.scan = MemberScan::kNone;
@@ -176,7 +174,8 @@ void Sweeper::sweep_header(KeyTask& task, const types::DataType& type) {
     if (has_purged) return;
   }
   if (!may_drop_header(task)) return;
-  const types::Edit edit = type.drop_header(task.load.state, vnode.clock, vnode.stable_time.local);
+  const types::Edit edit = type.drop(task.load.state, crdt::kSummarySubkey,
+                                     {.local = vnode.stable_time.local, .clock = &vnode.clock});
   ChangeWriter(*this).store(task, type, edit);
   if (!edit.changes.empty() && task.load.state.entries.empty()) ++turn.metrics.keys_purged;
 }
@@ -229,7 +228,7 @@ bool Sweeper::may_purge(Hlc due_time, Hlc now) const {
 bool Sweeper::may_purge_early(const KeyTask& task) const {
   const Hlc due_time = std::get<SweepTask>(task.action).due_time;
   const std::vector<const crdt::LiveDot*> data = data_of(task.load.state);
-  size_t bytes = 0;
+  size_t bytes = task.load.entries.bytes;
   Hlc created{Hlc::kMaxWord};
   for (const crdt::LiveDot* live : data) {
     bytes += live->payload.value.size();

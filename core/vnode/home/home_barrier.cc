@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/assert.h"
 #include "core/env/marks.h"
 #include "core/env/vnode_knobs.h"
 
@@ -99,6 +100,7 @@ void HomeBarrier::repeat() {
 }
 
 void HomeBarrier::begin(bool is_planned) {
+  VORDB_ASSERT(is_home(), "only the home may become ready (H2)");
   state_.phase_ = HomeState::Phase::kWaiting;
   state_.barrier_ = {.began_us = turn.env.clock.monotonic_us(), .is_planned = is_planned};
   if (vnode.roles.site_peers.empty()) return advance();

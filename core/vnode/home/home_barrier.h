@@ -5,7 +5,6 @@
 //
 // A command that is executed by another owner, or by a home that lacks the response of an
 // unreachable peer, is a *fallback*. Each one is counted.
-// Labels such as H2 refer to rules in docs/internals/homes.md.
 #pragma once
 
 #include <cstdint>

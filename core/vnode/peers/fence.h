@@ -1,7 +1,6 @@
 // The fence is a table of the latest known replica ID of each node, which works like a set of
 // fencing tokens (D8). A vnode gets a higher replica ID, a new *generation*, whenever it starts.
 // Its earlier IDs are then *retired*, and their messages are rejected, however late they arrive.
-// Labels such as D8 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <map>

@@ -5,7 +5,6 @@
 // A replica ID is retired once its node has a later ID or has left the cluster. The owners then
 // seal it: all its dots up to an agreed counter count as merged, even those that were lost with a
 // disk (D9).
-// Labels such as D2 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <algorithm>

@@ -6,7 +6,6 @@
 // - Its sender was active, that is, had learned each node's latest replica ID (the fence).
 // - Its sender's replica ID is not retired. An ID is retired once its node has a later one or has
 //   left the cluster, and the data announced under it may then be lost.
-// Labels such as D15 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <map>

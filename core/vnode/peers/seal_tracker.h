@@ -3,7 +3,6 @@
 // would leave permanent gaps in the vnode clock, the set of merged dots. The owners therefore seal
 // the ID: all its dots up to an agreed counter count as merged. A sealed dot that no owner has is
 // void: the clock contains it, but no peer may wait for it.
-// Labels such as D9 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <map>

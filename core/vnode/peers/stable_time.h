@@ -3,7 +3,6 @@
 // timestamps. Each owner reports its clock (its merged dots) with a timestamp up to which that
 // clock has all its own mutations. Once all reported dots are merged here, the lowest of these
 // timestamps is stable.
-// Labels such as D10 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <algorithm>

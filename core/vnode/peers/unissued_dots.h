@@ -2,7 +2,6 @@
 // A correct peer never sends one: a dot is sent only once it is durable, and a vnode that loses
 // data restarts under a new replica ID. If such a dot were merged, the vnode would later assign it
 // to a different mutation (invariant I7).
-// Labels such as I7 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

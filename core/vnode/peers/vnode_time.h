@@ -2,7 +2,6 @@
 // along with the set of mutations that it has merged. Announcing a timestamp guarantees that every
 // mutation of this vnode outside that set, including future ones, has a higher timestamp (D2).
 // Peers rely on this to collect garbage.
-// Labels such as D2 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <algorithm>

@@ -1,7 +1,6 @@
 // Tests the hybrid logical clock of a vnode. A timestamp that it announces to its peers promises
 // that all its uncommitted and future mutations have higher ones, even after a restart (D2).
 // announce() takes the lowest uncommitted timestamp and the persisted upper bound on the clock.
-// Labels such as D2 refer to rules in docs/internals/replication.md.
 #include "core/vnode/peers/vnode_time.h"
 
 #include <doctest/doctest.h>

@@ -7,7 +7,7 @@
 #include "core/crdt/set.h"
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
-#include "core/types/redis/data/key_layout.h"
+#include "core/types/collection.h"
 
 namespace vordb::vnode {
 
@@ -36,12 +36,16 @@ std::optional<ClientError> KeyLister::admission_error(const KeyList& list) {
   if (!vnode.status.is_activated || !vnode.status.can_serve_reads ||
       turn.configuration.is_future_bucket(list.bucket))
     return not_synced();
-  return std::nullopt;
+  return gate_.needs_cover(list.quorums) ? gate_.check(list.quorums) : std::nullopt;
 }
 
 void KeyLister::begin(KeyList list) {
   if (std::optional<ClientError> error = admission_error(list))
     return reply_to(list, KeyListReply{.op = list.op, .error = std::move(error)});
+  if (const OwnerQuorums quorums = list.quorums; gate_.needs_cover(quorums)) {
+    const BucketId bucket = list.bucket;
+    return gate_.await_cover(bucket, quorums, std::move(list));
+  }
   home_.record_execution(list.home_role, /*key_hash=*/0);
   // Expiry is evaluated at the vnode's time, which is at least the coordinator's.
   vnode.time.observe_read(list.now_ms, turn.env.clock.now());
@@ -136,33 +140,35 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
   reply.skipped_keys = task.scanned_keys - uint32_t(task.keys.size());
   reply.keys = std::move(task.keys);
   reply.clock_hash = task.clock_hash;
-  if (!task.needs_durable_hlc) return reply_to(task.list, std::move(reply));
-  open_group().delayed_replies.push_back(
-      {to_coordinator(vnode.self.node, task.list, std::move(reply))});
+  const KeyList& list = task.list;
+  const uint8_t write_quorum = reply.error ? 0 : list.quorums.write;
+  const uint64_t expiry_ms = reply.skipped_keys != 0 ? list.now_ms : 0;
+  DelayedReply delayed{to_coordinator(vnode.self.node, list, std::move(reply)),
+                       list.partition_version, list.bucket, write_quorum, expiry_ms};
+  // The listing may have seen a batch that is not in the durable clock yet.
+  CommitGroup* group = task.needs_durable_hlc ? &open_group()
+                       : write_quorum != 0    ? vnode.uncommitted.newest_group()
+                                              : nullptr;
+  group ? group->delayed_replies.push_back(std::move(delayed))
+        : gate_.send_reply(std::move(delayed));
 }
 
 void KeyLister::list_entry(ListTask& task, const types::DataType& type, const EntryName& name,
                            SharedEntry entry) const {
-  if (type.layout() == types::Layout::kHeaderAndMembers) {
-    if (redis::is_header(name.subkey)) return task.header.set(name.subkey, std::move(entry));
-    task.from = key_end(task.list.bucket, name.key);
-    return;
+  if (!crdt::is_member(name.subkey)) return task.header.set(name.subkey, std::move(entry));
+  // Without a summary, the first visible member shows that the key exists.
+  if (!type.layout().has_summary && !types::expired_meta(task.header, task.list.now_ms)) {
+    task.header.set(name.subkey, std::move(entry));
+    if (!type.is_visible(task.header, task.list.now_ms)) return task.header.drop_members();
   }
-  // A key's expiration time is its first entry.
-  const bool is_meta = name.subkey == crdt::meta_subkey();
-  const bool is_expired = is_meta && crdt::is_expired_at(*entry, task.list.now_ms);
-  const bool is_visible = !is_meta && type.is_visible(name.subkey, *entry, task.list.now_ms);
-  task.needs_durable_hlc |= expires_between(
-      name.subkey, *entry, turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
-  if (is_visible) task.keys.emplace_back(name.key);
-  if (is_visible || is_expired) task.from = key_end(task.list.bucket, name.key);
+  task.from = key_end(task.list.bucket, name.key);
 }
 
 void KeyLister::end_key(ListTask& task, const types::DataType& type) const {
   const KeyState header = std::exchange(task.header, {});
   task.needs_durable_hlc |=
       expires_between(header, turn.hlc_upper_bound.durable_bound().ms(), task.list.now_ms);
-  if (type.exists(header, task.list.now_ms)) task.keys.push_back(task.last_key);
+  if (type.is_visible(header, task.list.now_ms)) task.keys.push_back(task.last_key);
 }
 
 }  // namespace vordb::vnode

@@ -6,14 +6,16 @@
 
 #include "core/vnode/common/component.h"
 #include "core/vnode/home/home_barrier.h"
+#include "core/vnode/home/quorum_gate.h"
 #include "core/vnode/read/read_state.h"
 
 namespace vordb::vnode {
 
 class KeyLister : Component {
  public:
-  KeyLister(const Component& component, ReadState& state, const HomeBarrier& home)
-      : Component(component), state_(state), home_(home) {}
+  KeyLister(const Component& component, ReadState& state, const HomeBarrier& home,
+            const QuorumGate& gate)
+      : Component(component), state_(state), home_(home), gate_(gate) {}
 
   void begin(KeyList list);
   // Continues the listing that has waited for the disk operation `op`.
@@ -34,6 +36,7 @@ class KeyLister : Component {
 
   ReadState& state_;
   HomeBarrier home_;
+  QuorumGate gate_;
 };
 
 }  // namespace vordb::vnode

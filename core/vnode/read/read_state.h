@@ -1,7 +1,7 @@
 // The reads and key listings of a vnode that are *parked* (suspended) while they wait for the disk.
 // This state is private to Reader and KeyLister. The *vnode clock* is the set of merged dots, and a
-// *causal token* tells a client which of them it has seen. The *header* of a Redis key consists of
-// all entries except set elements and hash fields. HLC stands for hybrid logical clock.
+// *causal token* tells a client which of them it has seen. A key consists of a *header* and
+// members (core/types/layout.h). HLC stands for hybrid logical clock.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +14,8 @@
 #include "core/api/messages.h"
 #include "core/base/box.h"
 #include "core/storage/causal_token.h"
+#include "core/vnode/state/entry_load.h"
 #include "core/vnode/state/parked_tasks.h"
-#include "core/vnode/state/redis_load.h"
 
 namespace vordb::vnode {
 
@@ -29,15 +29,12 @@ struct ReadTask {
   // DurableState::durable_commit_count() when the read began. If that count has changed by the end
   // of the read, the result may be older or newer than the durable state and must not be cached.
   uint64_t commit_count_at_start = 0;
-  crdt::VersionVector base;        // the gap-free prefix of the durable vnode clock
-  bool is_reading_expiry = false;  // the current read fetches the key's expiration time
-  size_t next_subkey = 0;          // index in `read.subkeys`
+  crdt::VersionVector base;  // the gap-free prefix of the durable vnode clock
+  EntryLoad load;
   KeyState state;
   // Concurrent reads of the whole key that wait for this result.
   std::vector<KeyRead> coalesced_reads;
-  Box<RedisLoad> redis;  // set only for a Redis key
-  VORDB_FIELDS(ReadTask, read, token, commit_count_at_start, base, is_reading_expiry, next_subkey,
-               state, coalesced_reads, redis)
+  VORDB_FIELDS(ReadTask, read, token, commit_count_at_start, base, load, state, coalesced_reads)
 };
 
 // A client's request to list keys.
@@ -54,7 +51,7 @@ struct ListTask {
   std::string last_key;       // the key of the latest record
   uint32_t scanned_keys = 0;  // including deleted and expired ones
   uint64_t scanned_key_bytes = 0;
-  KeyState header;  // the header entries of `last_key` read so far, if its type has a header
+  KeyState header;          // the header entries of `last_key` read so far
   uint64_t clock_hash = 0;  // see KeyListReply
   VORDB_FIELDS(ListTask, list, from, keys, needs_durable_hlc, last_key, scanned_keys,
                scanned_key_bytes, header, clock_hash)

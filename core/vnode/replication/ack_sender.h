@@ -1,7 +1,6 @@
 // Tells a request's coordinator that data from another owner has become durable here, so that this
 // owner counts toward the request's quorum. An acknowledgement is valid only under the request's
 // partition version, which identifies the set of owners.
-// Labels such as C12 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include "core/vnode/common/component.h"

@@ -9,7 +9,6 @@
 //
 // If only the timestamps have changed, the shard instead sends them with a hash of the announcement
 // (VnodeHeartbeat), in one message for all its vnodes (core/shard/digest_sender.h).
-// Labels such as D2 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <optional>

@@ -6,7 +6,6 @@
 // missing dot below a received one. An entry that arrives after a gap must store its context, the
 // dots that it has seen, which is stripped (removed) once the gap closes. quiesce(n) runs n rounds
 // of anti-entropy, one second apart. The limits cited below are in core/env/vnode_knobs.h.
-// Labels such as I8 and D18 refer to rules in docs/internals/replication.md.
 #include <doctest/doctest.h>
 
 #include <algorithm>

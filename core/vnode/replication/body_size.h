@@ -4,7 +4,6 @@
 // A repair message starts from the *requested* dots, those that the receiver is known to lack. It
 // must also carry their *dependencies*: other dots that touched the same entries and that the
 // receiver lacks, with the entries of those dots in turn (D3).
-// Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>

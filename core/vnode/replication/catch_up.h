@@ -7,7 +7,6 @@
 // clock in a peer's announcement (periodic status message). Only a complete peer, one with a full
 // copy of the partition, can be the source. A catch-up is queued until the shard has a free slot,
 // requests a batch, merges it, and is queued again.
-// Labels such as D18 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/common/component.h"

@@ -10,7 +10,6 @@
 // Stored entries omit the causality metadata that follows from the vnode clock, the set of all
 // merged dots. The message therefore includes the gap-free prefix (base) of that clock, and the
 // clock and the entries are read from one disk snapshot.
-// Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>

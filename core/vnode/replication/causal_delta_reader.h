@@ -2,7 +2,6 @@
 // replicated together (causal_delta.h), also called a closure. It is collected for a round of
 // gossip (anti-entropy), for a push (a repair that a coordinator requests), or for a new write that
 // depends on earlier ones.
-// Labels such as I8 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <optional>

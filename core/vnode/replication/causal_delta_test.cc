@@ -4,7 +4,6 @@
 // (expiration time) is stored in its meta entry. A purge is a mutation that removes expired data,
 // and a void dot has no effect. What a causal delta cannot carry is left to a snapshot, a full copy
 // of the vnode.
-// Labels such as D3 refer to rules in docs/internals/replication.md.
 #include "core/vnode/replication/causal_delta.h"
 
 #include <doctest/doctest.h>

@@ -4,7 +4,6 @@
 // A new mutation normally travels alone. Repairs, and mutations that follow a purge (the removal of
 // expired data), are sent as a causal delta or closure: together with the earlier mutations of the
 // same entries that the receiver lacks, which are read from disk.
-// Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <optional>

@@ -36,7 +36,8 @@ void Gossip::begin_requested_round(NodeNumber to) {
 // A vnode without a full copy of the partition (an incomplete one) sends nothing, because its
 // entries may contain dots that its clock lacks.
 void Gossip::begin(NodeNumber to, bool is_requested,
-                   const std::vector<crdt::ReplicaId>& active_replicas) {
+                   const std::vector<crdt::ReplicaId>& active_replicas,
+                   const crdt::VnodeClock* dots) {
   if (contains(turn.blocked_peers, to)) return;
   const PeerView* peer = vnode.peers.find(to);
   const bool receives = contains(vnode.roles.receivers, to);
@@ -46,7 +47,7 @@ void Gossip::begin(NodeNumber to, bool is_requested,
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
   // Voids are dots that were lost with a disk, which no owner can send (D9). `omitted` collects the
   // dots that this round does not send.
-  const crdt::VnodeClock known = vnode.durable.clock_without_voids();
+  const crdt::VnodeClock known = dots ? *dots : vnode.durable.clock_without_voids();
   crdt::VnodeClock omitted = peer->covered_dots();
   for (const crdt::ReplicaId& replica : active_replicas) {
     const crdt::VnodeClock::Range tail{omitted.highest_of(replica) + 1, known.highest_of(replica)};
@@ -55,7 +56,8 @@ void Gossip::begin(NodeNumber to, bool is_requested,
   }
   if (!is_requested && known.count_missing(omitted) > knobs.catch_up_threshold) return;
   // Omit everything up to the position at which the previous round gave up (see finish()).
-  if (const std::optional<Dot> after = state_.gossip_.take_skip_position(to)) {
+  if (const std::optional<Dot> after =
+          dots ? std::nullopt : state_.gossip_.take_skip_position(to)) {
     for (const crdt::VnodeClock::Replica& replica : known.replicas()) {
       if (replica.id < after->replica) omitted.join(replica);
     }

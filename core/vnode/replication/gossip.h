@@ -3,7 +3,6 @@
 // log of recent mutations, and sends them as a causal delta: with their entries and the other
 // mutations of those entries (D3). The peer's next announcement serves as the acknowledgement. A
 // peer that lacks dots which are no longer logged is told to request a snapshot (a full copy).
-// Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <vector>
@@ -24,11 +23,16 @@ class Gossip : Component {
   void maybe_begin_round(NodeNumber to, const std::vector<crdt::ReplicaId>& active_replicas);
   // Begins a round that the peer requested.
   void begin_requested_round(NodeNumber to);
+  // Begins a round with only these durable dots, for which a request is waiting.
+  void send_dots(NodeNumber to, const crdt::VnodeClock& dots) {
+    begin(to, /*is_requested=*/true, /*active_replicas=*/{}, &dots);
+  }
   // Sends the collected causal delta. `ok` is false after a read error.
   void finish(const GossipRound& round, const CausalDelta& causal_delta, bool ok);
 
  private:
-  void begin(NodeNumber to, bool is_requested, const std::vector<crdt::ReplicaId>& active_replicas);
+  void begin(NodeNumber to, bool is_requested, const std::vector<crdt::ReplicaId>& active_replicas,
+             const crdt::VnodeClock* dots = nullptr);
 
   ReplicationState& state_;
 };

@@ -24,7 +24,7 @@ using crdt::ReplicaId;
 namespace {
 
 bool holds_data(crdt::EntryKind kind, const Entry& entry) {
-  const bool is_member = kind == crdt::EntryKind::kElement || kind == crdt::EntryKind::kRedisMember;
+  const bool is_member = crdt::keeps_all_dots(kind) && kind != crdt::EntryKind::kMeta;
   return std::ranges::any_of(entry.live, [&](const crdt::LiveDot& live) {
     return is_member || !live.payload.value.empty();
   });
@@ -65,7 +65,7 @@ absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& p
     crdt::EntryKind kind;
     const absl::Status decoded = from_pb(e.entry(), entry.get());
     if (!decoded.ok() || !crdt::parse_kind(e.subkey(), &kind) ||
-        (bucket && bucket->is_redis() != crdt::is_redis(kind))) {
+        (bucket && !types::data_type(*bucket).accepts(kind))) {
       turn.env.telemetry.log(LogLevel::kWarning, "rejected a malformed entry from a peer");
       return absl::InvalidArgumentError("an entry is malformed");
     }
@@ -157,8 +157,7 @@ bool Merger::discard_unfounded_deletions(KeyTask& task, const types::DataType& t
   };
   const auto is_lost = [&](const KeyEntry& remote) {
     const bool is_meta = remote.subkey == crdt::meta_subkey();
-    if (!is_meta && remote.subkey != crdt::kStringSubkey && remote.subkey != crdt::kExpirySubkey)
-      return false;
+    if (!crdt::guards_key(remote.subkey)) return false;
     const Entry* local = task.load.state.find(remote.subkey);
     if (!local ||
         std::ranges::any_of(remote.entry->live, [&](auto& live) { return is_new(remote, live); }))

@@ -5,7 +5,6 @@
 // arrived yet. The part of a context that the base covers is implicit and is not stored (it is
 // stripped). The dot log records the entries of each dot, so that gossip (anti-entropy) can resend
 // them to owners that lack the dot.
-// Labels such as D4 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include "absl/status/status.h"

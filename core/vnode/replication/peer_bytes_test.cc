@@ -2,7 +2,6 @@
 // (I7), and no timestamp makes its hybrid logical clock (HLC) wrap around. Each test alters a real
 // message from node 2 to node 1, either a delta or an announcement (a report of the merged dots).
 // violations() counts the messages that a node has rejected as invalid.
-// Labels such as I7 refer to rules in docs/internals/replication.md.
 #include <doctest/doctest.h>
 
 #include <functional>

@@ -13,7 +13,6 @@
 // removals that they made must stay in effect. This requires two exceptions:
 // - An entry that arrives together with dots keeps its full context.
 // - A context that is already stored is never reduced.
-// Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

@@ -7,7 +7,6 @@
 // - The seals. Once a retired ID is *sealed*, all its mutations up to an agreed counter count as
 //   merged, so that lost ones leave no gap in the vnode clock (D9).
 // - The stable time, the timestamp up to which all mutations are merged (D10).
-// Labels such as D8 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/common/component.h"

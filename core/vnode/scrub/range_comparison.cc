@@ -51,7 +51,7 @@ std::optional<Difference> collect_difference(uint64_t name, std::span<const Rang
 
 uint64_t content_hash(std::string_view name, const crdt::Entry& entry) {
   EntryName parsed;
-  const bool has_cutoff = parse_entry_name(name, &parsed) && parsed.subkey == crdt::kExpirySubkey;
+  const bool has_cutoff = parse_entry_name(name, &parsed) && crdt::has_cutoff(parsed.subkey);
   Fingerprint fingerprint;
   for (const crdt::LiveDot& live : entry.live) {
     if (!has_cutoff) {

@@ -11,7 +11,6 @@
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
-#include "core/types/redis/data/summary.h"
 #include "core/vnode/common/change_writer.h"
 #include "core/vnode/common/key_loader.h"
 #include "proto/peer.pb.h"
@@ -54,17 +53,36 @@ std::vector<std::span<const Record>> split_by_key(std::span<const Record> record
   return keys;
 }
 
-// `state` has the first entries of a Redis key, and all of them if `has_end` is set.
-bool has_wrong_summary(KeyState& state, bool has_end) {
-  const SharedEntry stored = state.share(crdt::kSummarySubkey);
-  if (stored && !has_end) return false;
-  redis::Summary::recount(state).store_in(state);
-  return state.find(crdt::kSummarySubkey) != stored.get();
+// Adds the next entries of a key to `state`, which updates its summary. It keeps the header and the
+// last member, which may continue.
+void count_entries(const types::DataType& type, std::span<const KeyEntry> entries,
+                   KeyState& state) {
+  types::DataType::Replacements added;
+  for (const KeyEntry& e : entries) {
+    if (e.subkey != crdt::kSummarySubkey) added.emplace_back(e.subkey, *e.entry);
+  }
+  if (added.empty()) return;
+  const std::string_view last = types::member_of(added.back().first);
+  type.replace(state, std::move(added));
+  state.entries.erase(std::remove_if(state.entries.begin(), state.entries.end(),
+                                     [&](const KeyEntry& e) {
+                                       return crdt::is_member(e.subkey) &&
+                                              types::member_of(e.subkey) != last;
+                                     }),
+                      state.entries.end());
 }
 
-void count_member(RecountTask& recount, redis::Summary& summary) {
-  summary.add(recount.member.entries);
-  recount.member.entries.clear();
+bool is_same_summary(const SharedEntry& a, const SharedEntry& b) {
+  return a && b ? a->live == b->live : a == b;
+}
+
+// `state` has the first entries of a key, and all of them if `has_end` is set.
+bool has_wrong_summary(const types::DataType& type, const KeyState& state, bool has_end) {
+  const SharedEntry stored = state.share(crdt::kSummarySubkey);
+  if (stored && !has_end) return false;
+  KeyState counted;
+  count_entries(type, state.entries, counted);
+  return !is_same_summary(stored, counted.share(crdt::kSummarySubkey));
 }
 
 std::optional<RangeCopy> decode_copy(const pb::ScrubResponse& response) {
@@ -227,7 +245,7 @@ void Scrubber::read_range(ScrubTask task, ReadResult* read_result) {
 }
 
 // Adds the records of one key, except those that each owner garbage-collects independently. The
-// summary of a Redis key is not replicated, and is checked against the local entries instead.
+// summary of a key is not replicated, and is checked against the local entries instead.
 absl::Status Scrubber::add_key(std::span<const Record> records, const ScrubTask& task,
                                RangeCopy& copy) {
   const bool has_begin =
@@ -247,7 +265,7 @@ absl::Status Scrubber::add_key(std::span<const Record> records, const ScrubTask&
       return absl::DataLossError("corrupt entry record: invalid key");
     bucket = turn.configuration.bucket(name.bucket);
     if (!bucket) return absl::OkStatus();
-    if (bucket->is_redis() && has_begin) state.set(name.subkey, entry);
+    if (types::data_type(*bucket).layout().has_summary && has_begin) state.set(name.subkey, entry);
     if (name.subkey != crdt::kSummarySubkey && !entry->live.empty())
       replicated.emplace_back(raw, kind, entry);
   }
@@ -258,7 +276,8 @@ absl::Status Scrubber::add_key(std::span<const Record> records, const ScrubTask&
     if (std::binary_search(task.wanted.begin(), task.wanted.end(), hash))
       copy.wanted[hash] = {std::string(raw), entry};
   }
-  if (has_wrong_summary(state, /*has_end=*/!task.end.starts_with(key_prefix(records[0]))))
+  if (has_wrong_summary(type_of(bucket), state,
+                        /*has_end=*/!task.end.starts_with(key_prefix(records[0]))))
     start_recount(name.bucket, name.key);
   return absl::OkStatus();
 }
@@ -385,7 +404,8 @@ void Scrubber::resolve(const Difference& difference) {
                                difference.copies[*source]};
       vnode.tasks.start(std::move(task));
       repairs_locally = run.range.needs_recheck = true;
-      if (crdt::is_redis(kind)) state_.repaired_keys_.emplace(name.bucket, name.key);
+      if (type_of(turn.configuration.bucket(name.bucket)).layout().has_summary)
+        state_.repaired_keys_.emplace(name.bucket, name.key);
     }
   }
   if (!repairs_locally) vnode.watched_entries.erase(entry_name_hash(difference.name));
@@ -404,7 +424,7 @@ TaskStatus Scrubber::repair(KeyTask& task) {
   // An update that has arrived since the comparison may supersede the other owners' copy.
   const uint64_t name = entry_name_hash(entry_name(task.bucket, task.key, repair.subkey));
   if (vnode.watched_entries.erase(name) == 0 || !can_scrub() || !bucket ||
-      bucket->is_redis() != crdt::is_redis(kind))
+      !types::data_type(*bucket).accepts(kind))
     return TaskStatus::kFinished;
   crdt::Entry after = repair.after ? *repair.after : crdt::Entry{};
   after.context = repair.before ? repair.before->context : crdt::VersionVector{};
@@ -441,30 +461,22 @@ void Scrubber::start_recount(BucketId bucket, std::string_view key) {
 // Reads all entries from the store, because the cache and the usual loads rely on the summary.
 TaskStatus Scrubber::recount(KeyTask& task, ReadResult* read_result) {
   KeyLoader loader(*this);
-  for (std::string after;; after = task.load.last_subkey) {
-    if (!read_result)
-      loader.plan(task, {.range = types::LoadPlan::Range::kPage, .range_after = after});
+  for (std::string begin;; begin = task.load.entries.page_end) {
+    if (!read_result) {
+      loader.plan(task, {.selection = {.scan = MemberScan::kPurge, .begin = begin}});
+      task.load.entries.bypasses_cache = true;
+    }
     if (loader.load(task, {std::exchange(read_result, nullptr)}) == LoadProgress::kWaiting)
       return TaskStatus::kWaiting;
-    if (!is_loaded(task) || !can_scrub()) return TaskStatus::kFinished;
+    const Bucket* bucket = turn.configuration.bucket(task.bucket);
+    if (!is_loaded(task) || !can_scrub() || !bucket) return TaskStatus::kFinished;
     RecountTask& recount = std::get<RecountTask>(task.action);
-    redis::Summary summary = redis::Summary::stored_in(recount.header);
-    for (const KeyEntry& e : task.load.state.entries) {
-      if (e.subkey == crdt::kSummarySubkey) {
-        recount.stored_summary = e.entry;
-      } else if (redis::is_header(e.subkey)) {
-        recount.header.set(e.subkey, e.entry);
-      } else {
-        if (!recount.member.entries.empty() &&
-            redis::member_of(recount.member.entries[0].subkey) != redis::member_of(e.subkey))
-          count_member(recount, summary);
-        recount.member.set(e.subkey, e.entry);
-      }
-    }
-    if (!task.load.has_more) count_member(recount, summary);
-    summary.store_in(recount.header);
-    if (!task.load.has_more) break;
+    if (SharedEntry stored = task.load.state.share(crdt::kSummarySubkey))
+      recount.stored_summary = std::move(stored);
+    count_entries(types::data_type(*bucket), task.load.state.entries, recount.state);
+    if (task.load.entries.page_end.empty()) break;
   }
+  std::get<RecountTask>(task.action).state.drop_members();
   store_summary(task);
   return TaskStatus::kFinished;
 }
@@ -476,13 +488,13 @@ void Scrubber::store_summary(KeyTask& task) {
   if (!bucket) return;
   const RecountTask& recount = std::get<RecountTask>(task.action);
   const SharedEntry &before = recount.stored_summary,
-                    after = recount.header.share(crdt::kSummarySubkey);
+                    after = recount.state.share(crdt::kSummarySubkey);
   types::Edit edit;
-  edit.new_due_time = types::data_type(*bucket).key_due_time(recount.header);
-  if (before && after ? before->live != after->live : before != after) {
+  edit.new_due_time = types::data_type(*bucket).key_due_time(recount.state);
+  if (!is_same_summary(before, after)) {
     edit.changes.push_back({std::string(crdt::kSummarySubkey), before, after});
     edit.changes.back().is_local = true;
-    for (const KeyEntry& e : recount.header.entries) {
+    for (const KeyEntry& e : recount.state.entries) {
       if (e.subkey != crdt::kSummarySubkey)
         edit.changes.push_back({e.subkey, e.entry, std::make_shared<const crdt::Entry>(*e.entry)});
     }
@@ -494,6 +506,7 @@ void Scrubber::store_summary(KeyTask& task) {
       record_finding(task.bucket, task.key, ScrubFinding::State::kRepaired, {vnode.self.node});
   }
   ChangeWriter(*this).store(task, types::data_type(*bucket), edit);
+  turn.cache.erase(task.hash);
 }
 
 void Scrubber::record_finding(BucketId bucket, std::string_view key, ScrubFinding::State state,

@@ -3,7 +3,6 @@
 // at a time and merges its entries immediately. The snapshot's clock, the set of dots that it
 // contains, is applied last, because entries that have yet to arrive would otherwise appear to be
 // removed. Each side has its own ID for the session, which exposes parts of an earlier attempt.
-// Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>
@@ -42,11 +41,12 @@ struct SnapshotTail {
   std::vector<crdt::Dot> void_dots;  // logged dots without effect: their bucket was dropped
   // Local entries that are absent from the snapshot, with their entry names (bucket, key, subkey).
   std::vector<std::pair<std::string, SharedEntry>> local_only_entries;
-  // The data needed to change the Redis entries in `local_only_entries`, indexed by key_begin():
-  // each key's metadata entries, and all entries of the affected set elements and hash fields.
-  std::map<std::string, KeyState> redis_keys;
+  // The data needed to change the entries of keys with a summary in `local_only_entries`, indexed
+  // by key_begin(): each key's metadata entries, and all entries of the affected set elements and
+  // hash fields.
+  std::map<std::string, KeyState> summarized_keys;
   VORDB_FIELDS(SnapshotTail, clock, is_partial, base, log, void_dots, local_only_entries,
-               redis_keys)
+               summarized_keys)
 };
 
 class IncomingSnapshot {
@@ -97,8 +97,8 @@ class IncomingSnapshot {
   // Enters the phase that compares local entries with the snapshot. Returns false if already in it.
   bool begin_comparison();
   void add_local_only_entry(std::string_view name, SharedEntry entry);
-  // Returns SnapshotTail::redis_keys[key], creating it if necessary.
-  KeyState& redis_key(const std::string& key) { return session_->tail.redis_keys[key]; }
+  // Returns SnapshotTail::summarized_keys[key], creating it if necessary.
+  KeyState& summarized_key(const std::string& key) { return session_->tail.summarized_keys[key]; }
   const crdt::ReplicaId& sender() const { return session_->sender; }
   const SnapshotTail& tail() const { return session_->tail; }
   // Ends the session, whether complete or aborted, and returns the data for the final batch.

@@ -4,7 +4,6 @@
 // An entry's context is the set of dots that it has seen. A clock is a set of merged dots, and its
 // base is the gap-free prefix. The tail is the data that is applied after the last part: the
 // snapshot's clock, its log of recent dots, and its void dots (those without effect).
-// Labels such as D16 refer to rules in docs/internals/replication.md.
 #include "core/vnode/snapshot/incoming_snapshot.h"
 
 #include <doctest/doctest.h>

@@ -2,7 +2,6 @@
 // whose mutations are still in the replication log (dot log) is sent as a causal delta, that is,
 // together with the dots of those mutations and the other entries that they touched (D3). The
 // caller alternates next_read() and consume(). All reads use the session's disk snapshot.
-// Labels such as D3 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>

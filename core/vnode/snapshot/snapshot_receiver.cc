@@ -15,7 +15,6 @@
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/storage/codec.h"
-#include "core/types/redis/data/key_layout.h"
 #include "core/vnode/common/change_writer.h"
 #include "core/vnode/replication/key_update.h"
 #include "core/vnode/replication/stability_tracker.h"
@@ -218,10 +217,10 @@ void SnapshotReceiver::scan_local_entries(SnapshotScanTask task, ReadResult* rea
     for (const Record& record : result->records) {
       const std::string_view name = std::string_view(record.key).substr(kTablePrefixBytes);
       const bool is_local_only = !state_.merges().has_merged(name);
-      if (!status.ok() || !track_redis_record(task, record, is_local_only, &status)) continue;
+      if (!status.ok() || !track_summarized_record(task, record, is_local_only, &status)) continue;
       if (is_local_only) state_.incoming_.add_local_only_entry(name, decode(record, &status));
     }
-    if (!result->more) save_redis_records(task, &status);
+    if (!result->more) save_summarized_records(task, &status);
     check_corruption(status);
     if (!status.ok()) return abort_session();
     if (!result->more) return finish();
@@ -229,36 +228,35 @@ void SnapshotReceiver::scan_local_entries(SnapshotScanTask task, ReadResult* rea
   }
 }
 
-bool SnapshotReceiver::track_redis_record(SnapshotScanTask& task, const Record& record,
-                                          bool is_local_only, absl::Status* status) {
+bool SnapshotReceiver::track_summarized_record(SnapshotScanTask& task, const Record& record,
+                                               bool is_local_only, absl::Status* status) {
   const EntryName name = entry_name_of(record);
   const Bucket* bucket = turn.configuration.bucket(name.bucket);
-  if (!bucket || !bucket->is_redis()) return true;
-  const bool is_header = redis::is_header(name.subkey);
-  if (!task.redis_member_records.empty() || !task.redis_header.empty()) {
-    const EntryName last =
-        entry_name_of(task.redis_member_records.empty() ? task.redis_header.back()
-                                                        : task.redis_member_records.front());
+  if (!bucket || !types::data_type(*bucket).layout().has_summary) return true;
+  const bool is_header = !crdt::is_member(name.subkey);
+  if (!task.member_records.empty() || !task.header_records.empty()) {
+    const EntryName last = entry_name_of(task.member_records.empty() ? task.header_records.back()
+                                                                     : task.member_records.front());
     const bool is_same_key = last.bucket == name.bucket && last.key == name.key;
     // Records arrive in order, the header first. Save when the header, a member or the key ends.
-    if (!is_same_key || (!is_header && (redis::is_header(last.subkey) ||
-                                        !name.subkey.starts_with(redis::member_of(last.subkey)))))
-      save_redis_records(task, status);
-    if (!is_same_key) task.redis_header.clear();
+    if (!is_same_key || (!is_header && (!crdt::is_member(last.subkey) ||
+                                        !name.subkey.starts_with(types::member_of(last.subkey)))))
+      save_summarized_records(task, status);
+    if (!is_same_key) task.header_records.clear();
   }
-  (is_header ? task.redis_header : task.redis_member_records).push_back(record);
+  (is_header ? task.header_records : task.member_records).push_back(record);
   if (name.subkey == crdt::kSummarySubkey) return false;
   task.has_local_only_entry |= is_local_only;
   return true;
 }
 
-void SnapshotReceiver::save_redis_records(SnapshotScanTask& task, absl::Status* status) {
-  std::vector<Record> member = std::exchange(task.redis_member_records, {});
+void SnapshotReceiver::save_summarized_records(SnapshotScanTask& task, absl::Status* status) {
+  std::vector<Record> member = std::exchange(task.member_records, {});
   if (!std::exchange(task.has_local_only_entry, false)) return;
-  const EntryName first = entry_name_of(member.empty() ? task.redis_header[0] : member[0]);
-  KeyState& state = state_.incoming_.redis_key(key_begin(first.bucket, first.key));
+  const EntryName first = entry_name_of(member.empty() ? task.header_records[0] : member[0]);
+  KeyState& state = state_.incoming_.summarized_key(key_begin(first.bucket, first.key));
   if (state.entries.empty())
-    member.insert(member.begin(), task.redis_header.begin(), task.redis_header.end());
+    member.insert(member.begin(), task.header_records.begin(), task.header_records.end());
   for (const Record& record : member)
     state.set(entry_name_of(record).subkey, decode(record, status));
 }
@@ -321,10 +319,10 @@ void SnapshotReceiver::keep_unexplained_entries(SnapshotTail& tail) {
         !parse_entry_name(raw, &name) || !crdt::parse_kind(name.subkey, &kind))
       return false;
     const Bucket* bucket = turn.configuration.bucket(name.bucket);
-    const auto header = tail.redis_keys.find(key_begin(name.bucket, name.key));
-    return bucket &&
-           !types::data_type(*bucket).may_be_dropped(
-               kind, *entry, header == tail.redis_keys.end() ? KeyState{} : header->second, now);
+    const auto header = tail.summarized_keys.find(key_begin(name.bucket, name.key));
+    return bucket && !types::data_type(*bucket).may_be_dropped(
+                         kind, *entry,
+                         header == tail.summarized_keys.end() ? KeyState{} : header->second, now);
   });
   vnode.needs_scrub |= kept != 0;
   if (kept != 0) turn.env.mark(Mark::kSnapshotConflict);
@@ -347,8 +345,8 @@ void SnapshotReceiver::merge_local_only_entries(SnapshotTail& tail,
     turn.env.mark(Mark::kSnapshotRemovesEntry);
     const types::DataType& type = types::data_type(*bucket);
     KeyState single_entry{{KeyEntry{std::string(name.subkey), entry}}};
-    KeyState& state = type.layout() == types::Layout::kHeaderAndMembers
-                          ? tail.redis_keys[key_begin(name.bucket, name.key)]
+    KeyState& state = type.layout().has_summary
+                          ? tail.summarized_keys[key_begin(name.bucket, name.key)]
                           : single_entry;
     ChangeWriter(*this).store(KeyTask::of(name.bucket, name.key), type,
                               type.replace(state, {{name.subkey, std::move(after)}}));

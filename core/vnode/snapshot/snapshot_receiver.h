@@ -4,7 +4,6 @@
 //
 // The vnode clock is the set of merged dots, and its base is the gap-free prefix. A removal leaves
 // no tombstone: an absent entry means that all its writes within the base were removed.
-// Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include "core/vnode/common/component.h"
@@ -47,13 +46,13 @@ class SnapshotReceiver : Component {
   void request_part();
   void record_copied_dots(NodeNumber source);
   void scan_local_entries(SnapshotScanTask task, ReadResult* read_result);
-  // Buffers a scanned record of a Redis key, because changing one entry requires the key's header
-  // (metadata entries) and the other entries of the same member (set element or hash field).
+  // Buffers a scanned record of a key with a summary, because changing one entry requires the key's
+  // header (metadata entries) and the other entries of the same member (set element or hash field).
   // Returns false for the key's summary, which is never replicated and so must not be compared.
-  bool track_redis_record(SnapshotScanTask& task, const Record& record, bool is_local_only,
-                          absl::Status* status);
+  bool track_summarized_record(SnapshotScanTask& task, const Record& record, bool is_local_only,
+                               absl::Status* status);
   // Saves the buffered records for finish() if the snapshot lacks one of them.
-  void save_redis_records(SnapshotScanTask& task, absl::Status* status);
+  void save_summarized_records(SnapshotScanTask& task, absl::Status* status);
   // Builds the final write batch, which applies the snapshot's removals and its vnode clock.
   void finish();
   // Removes those entries from `tail.local_only_entries` that the sender must have lost.

@@ -2,7 +2,6 @@
 // then the log of recent mutations (dot log), then the stored results of idempotent requests. Each
 // part also carries the vnode clock, the set of dots in the snapshot. The receiver requests one
 // part at a time. All parts are read from one disk snapshot, and a lost part is resent unchanged.
-// Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <optional>

@@ -2,7 +2,6 @@
 // a whole vnode in parts, which the receiver requests (pulls) one at a time. The table decides how
 // to handle each request and when a session can end. The vnode clock (the set of merged dots) and
 // all parts of a session are read from one disk snapshot.
-// Labels such as D16 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

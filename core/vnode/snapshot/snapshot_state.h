@@ -26,20 +26,21 @@ struct SnapshotSendTask {
 };
 
 // Scans the local entries at the end of an incoming snapshot, to find those that the snapshot
-// lacks, because the sender may have removed them. In a Redis key, a member is a set element or
-// hash field, and the header consists of all other entries.
+// lacks, because the sender may have removed them. In a key with a summary, a member is a set
+// element or hash field, and the header consists of all other entries.
 struct SnapshotScanTask {
   static constexpr TaskKind kKind = TaskKind::kSnapshotScan;
   static bool is_background() { return true; }
 
   std::string from;  // record key at which to continue
-  // The header records of the Redis key being scanned. Changing any entry of the key requires them.
-  std::vector<Record> redis_header = {};
+  // The header records of the key being scanned, if it has a summary. Changing any entry of the key
+  // requires them.
+  std::vector<Record> header_records = {};
   // The records of the member being scanned. Changing one of them requires the others too.
-  std::vector<Record> redis_member_records = {};
+  std::vector<Record> member_records = {};
   // Whether the snapshot lacks an entry of the member, or of the header, that is being scanned.
   bool has_local_only_entry = false;
-  VORDB_FIELDS(SnapshotScanTask, from, redis_header, redis_member_records, has_local_only_entry)
+  VORDB_FIELDS(SnapshotScanTask, from, header_records, member_records, has_local_only_entry)
 };
 
 class SnapshotState {

@@ -4,7 +4,6 @@
 // A wiped node has restarted with an empty disk. A vnode's clock is the set of dots that it has
 // merged, and a snapshot's clock is applied after its last part. quiesce(n) runs n rounds of
 // anti-entropy, one second apart.
-// Labels such as D16 refer to rules in docs/internals/replication.md.
 #include <doctest/doctest.h>
 
 #include <algorithm>

@@ -1,7 +1,6 @@
 // A commit group: the mutations and merges that are written to disk in one batch, and the responses
 // and messages that wait for that batch. Nothing derived from a group is sent before its batch is
 // durable (D1). A dot is a mutation ID, and the vnode clock is the set of merged dots.
-// Labels such as D1 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>
@@ -34,9 +33,10 @@ struct Waiter {
   crdt::Dot dot;
   std::string causal_token;  // lets the client's later requests observe this mutation
   std::string result = {};   // the data type's response to the client (types::Edit::result)
-  std::vector<std::string> unconfirmed_subkeys = {};  // see KeyMutationReply
+  BucketId bucket = 0;
+  uint8_t write_quorum = 0;  // OwnerQuorums::write
   VORDB_FIELDS(Waiter, op, from, shard, partition_version, timestamp_ms, dot, causal_token, result,
-               unconfirmed_subkeys)
+               bucket, write_quorum)
 };
 // A coordinator waiting for data sent by another owner (`source`) to become durable locally.
 struct AckWaiter {
@@ -81,12 +81,16 @@ struct LoggedKey {
   bool is_purge = false;      // it removes expired data or is a step of a large deletion
   VORDB_FIELDS(LoggedKey, bucket, key, affects_data, is_purge)
 };
-// A reply that reports a key as expired. It is delayed until the persisted bound on timestamps has
-// passed the expiration time. Otherwise the key could reappear after a restart (D14).
+// A reply that may have to wait: for a commit, and for the confirmation of other owners (H7). One
+// that reports a key as expired waits until the persisted bound on timestamps has passed the
+// expiration time. Otherwise the key could reappear after a restart (D14).
 struct DelayedReply {
   Envelope envelope;
   uint64_t partition_version = 0;  // partition version of the request
-  VORDB_FIELDS(DelayedReply, envelope, partition_version)
+  BucketId bucket = 0;
+  uint8_t write_quorum = 0;  // OwnerQuorums::write
+  uint64_t expiry_ms = 0;    // if the reply may show a recent expiration, the time of the reply
+  VORDB_FIELDS(DelayedReply, envelope, partition_version, bucket, write_quorum, expiry_ms)
 };
 
 struct CommitGroup {

@@ -5,7 +5,6 @@
 //
 // DotLog adds the writes of these rows to batches, and computes their key ranges. Most records are
 // trimmed before they become rows (journaled_dots.h).
-// Labels such as D15 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>

@@ -5,7 +5,6 @@
 // retired ID that were lost with a disk leave gaps in the vnode clock, the set of merged mutation
 // IDs. The owners close these gaps by sealing the retired ID: all its mutation IDs up to an agreed
 // counter then count as merged (D9).
-// Labels such as D1 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

@@ -5,7 +5,6 @@
 // The journal is read only at startup, when replay_journals() converts it into those rows. It is
 // divided into *segments*. A *checkpoint* ends the current segment and erases the one before it, so
 // every vnode must first stop depending on that one (journaled_dots.h).
-// Labels such as D20 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,6 @@
 // While the other owners keep up, a record is trimmed from memory and never becomes a row.
 // Otherwise, or when the log must be read, the vnode *spills*: it writes all records and its clock
 // as rows, and then continues to write rows until the other owners have caught up.
-// Labels such as D20 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>

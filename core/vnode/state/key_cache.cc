@@ -5,8 +5,6 @@
 #include <type_traits>
 #include <utility>
 
-#include "core/types/redis/data/key_layout.h"
-
 namespace vordb {
 
 namespace {
@@ -20,7 +18,7 @@ struct PackedDot {
   Number expires_at_ms;
   NodeNumber node;
   uint16_t tombstone;
-  uint16_t is_redis;
+  uint16_t is_string;
 };
 static_assert(std::has_unique_object_representations_v<PackedDot>,
               "PackedDot must not contain padding");
@@ -34,12 +32,12 @@ bool can_pack(const crdt::Entry& entry) {
          payload.added_at == Hlc{} && payload.p == 0 && payload.n == 0;
 }
 
-void pack(std::string_view key, const crdt::Entry& entry, bool is_redis, std::string& buffer) {
+void pack(std::string_view key, const crdt::Entry& entry, bool is_string, std::string& buffer) {
   const crdt::Dot& dot = entry.live[0].dot;
   const crdt::Payload& payload = entry.live[0].payload;
   const PackedDot packed = {
       dot.replica.incarnation, dot.replica.generation, dot.counter,          payload.hlc.word,
-      payload.expires_at_ms,   dot.replica.node,       payload.is_tombstone, is_redis};
+      payload.expires_at_ms,   dot.replica.node,       payload.is_tombstone, is_string};
   const size_t bytes = key.size() + sizeof packed + payload.value.size();
   // Reallocate exactly: a string may double its capacity when it grows, and never shrinks.
   if (buffer.capacity() < bytes || buffer.capacity() > 2 * bytes) {
@@ -60,7 +58,7 @@ std::string_view unpack(std::string_view buffer, crdt::LiveDot& live) {
   live.payload.expires_at_ms = packed.expires_at_ms;
   live.payload.is_tombstone = packed.tombstone != 0;
   live.payload.value.assign(buffer.substr(sizeof packed));
-  return packed.is_redis != 0 ? crdt::kStringSubkey : crdt::kRegisterSubkey;
+  return packed.is_string != 0 ? crdt::kStringSubkey : crdt::kRegisterSubkey;
 }
 
 std::shared_ptr<KeyState> unpack(std::string_view buffer) {
@@ -127,7 +125,7 @@ void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key,
                    std::shared_ptr<KeyState> state) {
   if (state->entries.size() == 1 && crdt::is_single_value(state->entries[0].subkey))
     return put_value(hash, bucket, key, state->entries[0].subkey, state->entries[0].entry);
-  put(hash, bucket, key, /*packed=*/nullptr, /*is_redis=*/false, std::move(state));
+  put(hash, bucket, key, /*packed=*/nullptr, /*is_string=*/false, std::move(state));
 }
 
 void KeyCache::put_value(uint64_t hash, BucketId bucket, std::string_view key,
@@ -136,18 +134,19 @@ void KeyCache::put_value(uint64_t hash, BucketId bucket, std::string_view key,
     return put(hash, bucket, key, entry.get(), subkey == crdt::kStringSubkey, /*state=*/nullptr);
   auto state = std::make_shared<KeyState>();
   state->set(subkey, entry);
-  put(hash, bucket, key, /*packed=*/nullptr, /*is_redis=*/false, std::move(state));
+  put(hash, bucket, key, /*packed=*/nullptr, /*is_string=*/false, std::move(state));
 }
 
 // Exactly one of `packed` and `state` is non-null.
 void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key, const crdt::Entry* packed,
-                   bool is_redis, std::shared_ptr<KeyState> state) {
+                   bool is_string, std::shared_ptr<KeyState> state) {
   const size_t state_bytes =
       packed ? sizeof(PackedDot) + packed->live[0].payload.value.size() : state->bytes();
   const size_t bytes = sizeof(Slot) + kIndexBytes + kAllocationBytes + key.size() + state_bytes;
   if (bytes > kMaxStateBytes || bytes > capacity_bytes_) {
-    erase(hash);
-    return;
+    if (!state || !state->has_all_members) return erase(hash);
+    state->drop_members();
+    return put(hash, bucket, key, std::move(state));
   }
   uint32_t index = locate(hash, bucket, key);
   if (index == kNoSlot) {
@@ -169,7 +168,7 @@ void KeyCache::put(uint64_t hash, BucketId bucket, std::string_view key, const c
   slot.bytes = uint32_t(bytes);
   slot.key_bytes = uint32_t(key.size());
   if (packed) {
-    pack(key, *packed, is_redis, slot.buffer);
+    pack(key, *packed, is_string, slot.buffer);
   } else {
     slot.buffer = std::string(key);
   }
@@ -193,9 +192,9 @@ bool KeyCache::update(uint64_t hash, BucketId bucket, std::string_view key, std:
                       const SharedEntry& entry) {
   const uint32_t index = locate(hash, bucket, key);
   if (index == kNoSlot) return false;
-  // Redis elements and fields are not cached. Every subkey of the other types counts as header.
-  if (!redis::is_header(subkey)) return true;
-  if (subkey == crdt::kRegisterSubkey || (subkey == crdt::kStringSubkey && !slot(index).state)) {
+  if (crdt::is_member(subkey) && !(slot(index).state && slot(index).state->has_all_members))
+    return true;
+  if (subkey == crdt::kRegisterSubkey || (crdt::is_single_value(subkey) && !slot(index).state)) {
     put_value(hash, bucket, key, subkey, entry);
     return true;
   }

@@ -1,8 +1,8 @@
-// A per-shard cache of the complete, decoded, durable state of small keys. It may evict any key at
+// A per-shard cache of the decoded, durable state of keys. It may evict any key at
 // any time and never differs from the disk, so it is not part of a vnode's state. It is still
-// copied with the shard, because its content determines which reads go to the disk. For a Redis
-// key, the cached "complete state" is only the header: all entries except those of set elements and
-// hash fields.
+// copied with the shard, because its content determines which reads go to the disk. It always
+// has a key's whole header, and its members only with KeyState::has_all_members
+// (core/types/layout.h).
 //
 // Most keys are registers or Redis strings. Their state is packed into one allocation with the
 // key and unpacked for each reader. Other states are shared with readers.
@@ -34,17 +34,20 @@ class KeyCache {
   // Uses at most about `capacity_bytes`. 0 disables the cache.
   explicit KeyCache(uint64_t capacity_bytes) : capacity_bytes_(capacity_bytes) {}
 
-  // Returns the key's complete state, or null on a miss. An empty KeyState means that the key does
-  // not exist. `hash` is ring_hash(bucket, key).
+  // Returns the key's cached entries, or null on a miss. `hash` is ring_hash(bucket, key).
   std::shared_ptr<const KeyState> find(uint64_t hash, BucketId bucket, std::string_view key);
 
   // Like find(), but without shared ownership: the result is valid only until the next call.
   const KeyState* peek(uint64_t hash, BucketId bucket, std::string_view key);
 
+  // Counts neither a hit nor a miss.
+  bool contains(uint64_t hash, BucketId bucket, std::string_view key) const {
+    return locate(hash, bucket, key) != kNoSlot;
+  }
   // Prefetches the index memory that find() reads first.
   void prefetch(uint64_t hash) const { index_->prefetch(hash); }
 
-  // Caches `state` as the key's complete state, unless it exceeds kMaxStateBytes.
+  // Caches `state`, which must not be shared. Above kMaxStateBytes, it keeps at most the header.
   void put(uint64_t hash, BucketId bucket, std::string_view key, std::shared_ptr<KeyState> state);
 
   // Like put(), for a register or a Redis string that is the key's only entry.
@@ -118,7 +121,7 @@ class KeyCache {
   uint32_t locate(uint64_t hash, BucketId bucket, std::string_view key) const;
   const Slot* lookup(uint64_t hash, BucketId bucket, std::string_view key);
   void put(uint64_t hash, BucketId bucket, std::string_view key, const crdt::Entry* packed,
-           bool is_redis, std::shared_ptr<KeyState> state);
+           bool is_string, std::shared_ptr<KeyState> state);
   void release(uint32_t index);
   void evict_for(uint64_t bytes);
   void record_absent_key(uint64_t hash);

@@ -136,6 +136,11 @@ TEST_CASE("key cache: updates add and remove entries of cached keys only") {
   CHECK_FALSE(cache.find(1, kBucket, "k"));
   cache.put(1, kBucket, "k", std::make_shared<KeyState>());
   cache.update(1, kBucket, "k", element, entry("v"));
+  CHECK_MESSAGE(!cache.find(1, kBucket, "k")->find(element), "only the header is cached");
+  const auto whole = std::make_shared<KeyState>();
+  whole->has_all_members = true;
+  cache.put(1, kBucket, "k", whole);
+  cache.update(1, kBucket, "k", element, entry("v"));
   CHECK(cache.find(1, kBucket, "k")->find(element));
   cache.update(1, kBucket, "k", element, nullptr);
   CHECK(cache.find(1, kBucket, "k")->entries.empty());

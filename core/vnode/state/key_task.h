@@ -4,8 +4,8 @@
 //
 // A key is stored as one or more entries, each identified by a subkey. An entry name combines the
 // bucket, key and subkey. A dot is a mutation ID, and the vnode clock is the set of merged dots. A
-// purge is a mutation that removes expired data. In a Redis key, a member is a set element or hash
-// field, and the header consists of all entries that do not belong to a member.
+// purge is a mutation that removes expired data.  A key consists of a header, which may begin with
+// a summary, and of members (core/types/layout.h).
 #pragma once
 
 #include <cstdint>
@@ -27,8 +27,8 @@
 #include "core/storage/codec.h"
 #include "core/storage/stored_result.h"
 #include "core/vnode/state/dot_log.h"
+#include "core/vnode/state/entry_load.h"
 #include "core/vnode/state/parked_tasks.h"
-#include "core/vnode/state/redis_load.h"
 
 namespace vordb::vnode {
 
@@ -38,31 +38,20 @@ struct KeyLoadState {
   // ---- reads to perform
   // The idempotency key whose stored result is read first.
   std::optional<std::string> request_token;
-  bool reads_range = false;  // read all entries with a subkey after `range_after`
-  std::optional<std::string> range_after;
-  uint32_t limit = 0;                      // maximum entries in the range; 0: unlimited
-  std::vector<std::string> point_subkeys;  // subkeys to read, taken from the back
-  std::vector<KeyRange> probes;            // replication log index ranges to test for any record
-  Box<RedisLoad> redis;                    // for a Redis key; replaces range and point reads
-  uint64_t seed = 0;                       // types::LoadPlan::seed
+  std::vector<KeyRange> probes;  // replication log index ranges to test for any record
+  EntryLoad entries;
   bool is_deferred = false;  // nothing is loaded, and the task plans again after its wait
 
   // ---- results
   KeyState state;
   std::optional<StoredResult> stored_result;
   bool has_log_record = false;  // one of `probes` contains a record
-  bool has_more = false;        // the range was truncated
-  std::string last_subkey;      // last subkey read, if `has_more`
-  // The key's uncommitted writes at the time the range read began. Empty entries are removals.
-  std::vector<KeyEntry> uncommitted_entries;
   absl::Status status;
-  bool is_complete = false;  // `state` contains all entries of the key
-  // Whether the replication log is probed for purges of this key (for a Redis key, for any of its
-  // mutations). The result is in `has_log_record`.
+  // Whether the replication log is probed for purges of this key (for a key with a summary, for any
+  // of its mutations). The result is in `has_log_record`.
   bool is_log_checked = false;
-  VORDB_FIELDS(KeyLoadState, request_token, reads_range, range_after, limit, point_subkeys, probes,
-               redis, seed, is_deferred, state, stored_result, has_log_record, has_more,
-               last_subkey, uncommitted_entries, status, is_complete, is_log_checked)
+  VORDB_FIELDS(KeyLoadState, request_token, probes, entries, is_deferred, state, stored_result,
+               has_log_record, status, is_log_checked)
 };
 
 // A client's mutation.
@@ -136,12 +125,12 @@ struct RepairTask {
   VORDB_FIELDS(RepairTask, subkey, before, after)
 };
 
-// Computes the summary of a Redis key (R7) from its entries, page by page, and stores it.
+// Computes the summary of a key from its entries, page by page, and stores it.
 struct RecountTask {
   SharedEntry stored_summary;
-  KeyState header;  // with the summary of the members so far
-  KeyState member;  // the entries of the last member, which may continue on the next page
-  VORDB_FIELDS(RecountTask, stored_summary, header, member)
+  // The header with the summary of the entries so far, and the last member, which may continue.
+  KeyState state;
+  VORDB_FIELDS(RecountTask, stored_summary, state)
 };
 
 // Tasks on the same key are serialized.

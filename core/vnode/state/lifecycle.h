@@ -2,7 +2,6 @@
 // to new owners, whether its data is corrupt, and whether it was dropped (erased) after handing its
 // data to the new owners. A move is identified by its epoch, the sequence number of the cluster
 // configuration that began it.
-// Labels such as C19 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -30,6 +30,13 @@ std::vector<KeyEntry> UncommittedWrites::entries_of_key(BucketId bucket,
   return entries_in_name_range(key_begin(bucket, key), key_end(bucket, key));
 }
 
+bool UncommittedWrites::has_entries_of(BucketId bucket, std::string_view key) const {
+  if (entries_.empty()) return false;
+  const std::string begin = key_begin(bucket, key);
+  const auto first = entries_.lower_bound(begin);
+  return first != entries_.end() && first->first.starts_with(begin);
+}
+
 std::vector<KeyEntry> UncommittedWrites::entries_in(BucketId bucket, std::string_view key,
                                                     std::string_view begin,
                                                     std::string_view end) const {

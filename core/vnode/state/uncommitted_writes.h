@@ -47,6 +47,7 @@ class UncommittedWrites {
   const SharedEntry* find(const std::string& name) const;
   // Returns the uncommitted entries of one key.
   std::vector<KeyEntry> entries_of_key(BucketId bucket, std::string_view key) const;
+  bool has_entries_of(BucketId bucket, std::string_view key) const;
   // Like entries_of_key(), for the subkeys in [begin, end).
   std::vector<KeyEntry> entries_in(BucketId bucket, std::string_view key, std::string_view begin,
                                    std::string_view end) const;

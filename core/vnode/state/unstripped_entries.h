@@ -7,7 +7,6 @@
 // counter that it receives keeps a context. Once the index is full, further entries are *spilled*:
 // they are listed only on disk, in Table::kUnstripped, and memory holds just the union of their
 // contexts. That table is scanned once the base covers the union.
-// Labels such as D6 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstddef>

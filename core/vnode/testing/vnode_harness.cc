@@ -562,11 +562,8 @@ void VnodeHarness::resend_increment(NodeNumber node, const std::string& key,
   mutate(node, std::move(m));
 }
 
-OpId VnodeHarness::redis_write(NodeNumber node, BucketId bucket, std::string_view commands,
-                               TokenPtr quorum_clock) {
+OpId VnodeHarness::redis_write(NodeNumber node, BucketId bucket, std::string_view commands) {
   KeyMutation m;
-  m.causal_context = std::move(quorum_clock);
-  m.member_digest = redis::member_digest({}, {}, {}, /*digest_covers_all_members=*/false);
   m.bucket = bucket;
   m.operation = Operation::kRedisWrite;
   m.key = redis::stored_key("k");

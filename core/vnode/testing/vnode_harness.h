@@ -70,11 +70,8 @@ class VnodeHarness {
   // Like increment_idempotent(), but from the coordinator on node 2, which always uses the same
   // operation ID. Calls after the first are therefore resends.
   void resend_increment(NodeNumber node, const std::string& key, const std::string& token);
-  // Runs Redis commands, given as for encode_inline_commands(), on the key "k". If `quorum_clock`
-  // is set, the commands behave as if they followed a quorum read that returned this causal token
-  // and found no set elements or hash fields.
-  OpId redis_write(NodeNumber node, BucketId bucket, std::string_view commands,
-                   TokenPtr quorum_clock = nullptr);
+  // Runs Redis commands, given as for encode_inline_commands(), on the key "k".
+  OpId redis_write(NodeNumber node, BucketId bucket, std::string_view commands);
   // Returns all durable entries of the Redis key "k".
   KeyState redis_entries(NodeNumber node, BucketId bucket);
   // The timestamp of the mutation's successful reply; 0 if it has not replied or has failed.

@@ -133,34 +133,6 @@ TEST_CASE("redis conflicts: a TTL applies to a key that another node creates at 
   }
 }
 
-TEST_CASE("redis: an owner does not run a command on a member that the read quorum has removed") {
-  RedisOwners owners;
-  VnodeHarness& harness = owners.harness;
-  // Runs a command on node 3 as if it followed a quorum read that had merged the dots in
-  // `quorum_clock` and found no members. An owner that disagrees and lacks those dots rejects it.
-  const auto accepts = [&](const VnodeHarness::TokenPtr& quorum_clock) {
-    const OpId op = harness.redis_write(3, owners.bucket, "HSETNX k f v", quorum_clock);
-    harness.run_until_idle(3);
-    return harness.ack_timestamp(op) != 0;
-  };
-  const auto addition = owners.run_delayed(1, "SADD k x");
-  const auto removal = owners.run_delayed(1, "SREM k x");
-  const VnodeHarness::TokenPtr quorum_clock = harness.causal_token(1, "any", kDefaultSet);
-  SUBCASE("an owner that is behind, but has the same members") { CHECK(accepts(quorum_clock)); }
-  SUBCASE("an owner that has received only the addition") {
-    harness.packets = addition;
-    harness.deliver_filtered([](const auto& packet, const auto&) { return packet.from == 1; });
-    REQUIRE(owners.shown(3) == "{x}");
-    CHECK_FALSE(accepts(quorum_clock));
-  }
-  SUBCASE("an owner that is up to date, and has a concurrent member") {
-    owners.deliver(addition);
-    owners.deliver(removal);
-    owners.run_everywhere(2, "HSET k g v");
-    CHECK(accepts(quorum_clock));
-  }
-}
-
 TEST_CASE("redis E1: a member that survives the deletion of its key has a type") {
   RedisOwners owners;
   owners.run_everywhere(2, "SADD k x");

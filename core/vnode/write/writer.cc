@@ -30,9 +30,15 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
   KeyMutation& mutation = mutate.mutation;
 
-  // 1. Admit the mutation, and wait for the earlier tasks on its key.
+  // 1. Admit the mutation, and wait for the writes of its read quorum and for the earlier tasks on
+  // its key.
   if (!mutate.is_admitted) {
     if (!try_admit(task)) return TaskStatus::kRejected;
+    if (const OwnerQuorums quorums = mutation.quorums; gate_.needs_cover(quorums)) {
+      const BucketId bucket = task.bucket;
+      gate_.await_cover(bucket, quorums, Box<KeyTask>(std::move(task)));
+      return TaskStatus::kWaiting;
+    }
     if (vnode.tasks.queue_if_blocked(task)) return TaskStatus::kWaiting;
   }
 
@@ -50,21 +56,10 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
   if (auto error = execution_error(task, bucket)) return reject(mutate, *std::move(error));
   const types::DataType& type = types::data_type(*bucket);
   // Budget wait: the shard has too much uncommitted data from commands such as APPEND.
-  if (task.load.is_deferred || must_wait_for_budget(mutate, type)) return wait_for_budget(task);
+  if (task.load.is_deferred || must_wait_for_budget(mutate, *bucket)) return wait_for_budget(task);
   turn.background_limits.expansions.remove_waiter(
       std::exchange(mutate.waiting_since_us, UINT64_MAX));
   const types::LoadedKey key = KeyLoader::loaded_key(task);
-  const auto has_applied = [&](const crdt::CausalPast& past) { return vnode.has_applied(past); };
-  // Rejection by the data type: the loaded entries are insufficient.
-  if (auto error = mutate.is_purging ? std::nullopt
-                                     : type.check(mutation, key,
-                                                  {.is_first_step = !mutate.resume_after_subkey,
-                                                   .is_sole_owner = vnode.is_sole_owner(),
-                                                   .has_applied = has_applied})) {
-    charge_budget(key.member_bytes);
-    KeyLoader::discard(task);  // the load may be incomplete, so the next task must not reuse it
-    return reject(mutate, *std::move(error));
-  }
   const Hlc hlc = vnode.time.tick(turn.env.clock.now());
   VORDB_ASSERT(hlc > mutation.min_hlc || hlc.word == Hlc::kMaxWord,
                "a mutation must follow the timestamps that its node has shown (D19)");
@@ -100,7 +95,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
                                  .resume_after = mutate.resume_after_subkey,
                                  .has_earlier_edits = !mutate.dots.empty(),
                                  .is_sole_owner = vnode.is_sole_owner(),
-                                 .seed = task.load.seed,
+                                 .seed = task.load.entries.seed,
                                  .certain_expiry_time = certain_expiry_time(mutation),
                                  .is_purged = mutate.is_purged,
                                  .clock = &turn.env.clock,
@@ -142,8 +137,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
 
   // 5. Acknowledge it once the batch is durable. That holds for a no-op too: the state that it
   // observed and its timestamp may not be durable yet.
-  if (is_last_step)
-    acknowledge(task, has_effect ? stamp.dot : Dot{}, hlc, std::move(edit.unconfirmed_subkeys));
+  if (is_last_step) acknowledge(task, has_effect ? stamp.dot : Dot{}, hlc);
 
   // 6. Replicate it once the batch is durable. It must not arrive before a purge of its key (D12),
   // and an acknowledgement of its last step must imply the earlier ones.
@@ -204,8 +198,11 @@ std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation, 
   if (turn.is_disk_stalled) return disk_stalled();
   if (auto error = home_.check(mutation.home_role, mutation.partition_version)) return error;
   if (!vnode.status.is_activated) return not_synced();
-  if (space != FreeSpace::kEnough && space != FreeSpace::kCritical &&
-      types::data_type(row_of(mutation.operation).type).adds_data(mutation)) {
+  if (auto error = gate_.check(mutation.quorums)) return error;
+  const Bucket* bucket =
+      space == FreeSpace::kEnough ? nullptr : turn.configuration.bucket(mutation.bucket);
+  if (bucket && space != FreeSpace::kCritical &&
+      types::data_type(*bucket).traits(mutation, *bucket).adds_data) {
     return disk_full("free disk space is below min_free_mb",
                      "free up disk space; reads, removals and deletions still work");
   }
@@ -215,11 +212,8 @@ std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation, 
   }
   const CausalToken* seen = mutation.causal_context.get();
   // A causal token constrains only the placement that issued it.
-  // DataType::check() handles the context of a Redis command, because it needs the loaded key.
-  if (seen && seen->placement == vnode.id && !is_redis(mutation.operation) &&
-      !vnode.has_applied(seen->past)) {
+  if (seen && seen->placement == vnode.id && !vnode.has_applied(seen->past))
     return types::replica_behind();
-  }
   return std::nullopt;
 }
 
@@ -232,11 +226,11 @@ bool Writer::has_timed_out(const MutateTask& mutate) const {
 
 // The budget limits the shard's uncommitted bytes from mutations that write much more than their
 // requests contain. It is released when earlier batches become durable.
-bool Writer::must_wait_for_budget(const MutateTask& mutate, const types::DataType& type) const {
-  // A waiter is checked in every turn, so its commands are not parsed again.
+bool Writer::must_wait_for_budget(const MutateTask& mutate, const Bucket& bucket) const {
   return turn.background_limits.expansions.must_wait(mutate.waiting_since_us,
                                                      turn.env.clock.monotonic_us()) &&
-         (mutate.waiting_since_us != UINT64_MAX || type.may_expand(mutate.mutation));
+         (mutate.waiting_since_us != UINT64_MAX ||
+          types::data_type(bucket).traits(mutate.mutation, bucket).may_expand);
 }
 
 TaskStatus Writer::wait_for_budget(KeyTask& task) {
@@ -257,23 +251,22 @@ void Writer::plan(KeyTask& task, const Bucket* bucket) {
   const MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& mutation = mutate.mutation;
   const KeyLoader loader(*this);
-  if (!bucket || has_timed_out(mutate) || bucket->is_redis() != is_redis(mutation.operation))
+  if (!bucket || has_timed_out(mutate) || !types::data_type(*bucket).accepts(mutation.operation))
     return loader.plan(task, {});
   const types::DataType& type = types::data_type(*bucket);
-  if (must_wait_for_budget(mutate, type)) {
+  if (must_wait_for_budget(mutate, *bucket)) {
     task.load = {.is_deferred = true};
     return;
   }
   types::LoadPlan plan =
       mutate.is_purging
-          ? type.plan_purge(mutate.resume_after_subkey)
+          ? types::DataType::plan_purge(mutate.resume_after_subkey)
           : type.plan_write(mutation, {.bucket = *bucket,
                                        .resume_after = mutate.resume_after_subkey,
                                        .allows_blind_writes = vnode.allows_blind_writes(),
                                        .random = turn.env.random,
                                        .script = mutate.script ? &*mutate.script : nullptr});
-  if (mutate.is_purging && plan.selection)
-    plan.selection->purge_time = Hlc::from_ms(vnode.time.last().ms() + 1);
+  if (mutate.is_purging) plan.selection.purge_time = Hlc::from_ms(vnode.time.last().ms() + 1);
   loader.plan(task, std::move(plan));
   if (!mutation.request_token.empty()) task.load.request_token = mutation.request_token;
   // Searches the replication log for purges of the key, and sets `has_log_record` if it finds one.
@@ -290,10 +283,13 @@ std::optional<ClientError> Writer::execution_error(const KeyTask& task, const Bu
   if (vnode.is_corrupt()) return corrupt_partition();
   if (!task.load.status.ok()) return read_failed();
   if (has_timed_out(mutate)) {
-    return rejected(ErrorCode::kUnavailable, "the request timed out before it was applied",
+    return rejected(ErrorCode::kUnavailable,
+                    gate_.needs_cover(mutation.quorums)
+                        ? "timed out waiting for replicas"
+                        : "the request timed out before it was applied",
                     "retry later");
   }
-  if (bucket->is_redis() != is_redis(mutation.operation))
+  if (!types::data_type(*bucket).accepts(mutation.operation))
     return rejected(ErrorCode::kTypeMismatch, "bucket type mismatch", "");
   // A coordinator with a newer partition version may know that another owner has handled
   // idempotency keys in the meantime.
@@ -329,7 +325,6 @@ bool Writer::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
 
 // A home that reaches all owners has executed every renewal itself, unless there are other sites.
 std::optional<Hlc> Writer::certain_expiry_time(const KeyMutation& mutation) const {
-  if (!is_redis(mutation.operation)) return std::nullopt;
   const bool is_fallback =
       mutation.home_role != HomeRole::kNone && mutation.home_role != HomeRole::kHome;
   if (!is_fallback && !vnode.roles.has_remote_peers() && turn.suspected_peers.empty() &&
@@ -390,20 +385,19 @@ TaskStatus Writer::wait_for_commit(KeyTask& task) {
 
 // ---- replies
 
-void Writer::acknowledge(KeyTask& task, const Dot& dot, Hlc hlc,
-                         std::vector<std::string> unconfirmed_subkeys) {
+void Writer::acknowledge(KeyTask& task, const Dot& dot, Hlc hlc) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& m = mutate.mutation;
   open_group().waiters.push_back(Waiter{m.op, m.from, m.shard, m.partition_version, hlc.ms(), dot,
                                         make_reply_token(task, hlc), std::move(mutate.result),
-                                        std::move(unconfirmed_subkeys)});
+                                        task.bucket, m.quorums.write});
 }
 
 // The client's new causal token covers the token it sent and its own mutation. The reply reveals
 // nothing else of the vnode's state.
 std::string Writer::make_reply_token(const KeyTask& task, Hlc hlc) const {
   const MutateTask& mutate = std::get<MutateTask>(task.action);
-  if (is_redis(mutate.mutation.operation)) return {};
+  if (type_of(turn.configuration.bucket(task.bucket)).layout().runs_programs) return {};
   // The common case is encoded without building a CausalToken.
   if (mutate.dots.size() == 1 && !mutate.mutation.causal_context && !task.load.stored_result)
     return encode_token(vnode.id, hlc, mutate.dots[0]);
@@ -460,11 +454,13 @@ TaskStatus Writer::reject(const MutateTask& mutate, ClientError error) {
     error.outcome = Outcome::kUnknown;
   const KeyMutation& mutation = mutate.mutation;
   KeyMutationReply reply{mutation.op, std::move(error)};
-  // A local coordinator gets a Redis command back, to wait for the home or to fall back (H3), or to
+  // A local coordinator gets a program back, to wait for the home or to fall back (H3), or to
   // repeat it after a flush.
   if (mutation.home_role != HomeRole::kNone && mutation.from == 0 &&
-      !(vnode.is_sole_owner() && turn.configuration.bucket(mutation.bucket)))
+      !(vnode.is_sole_owner() && turn.configuration.bucket(mutation.bucket))) {
     reply.mutation = Box<KeyMutation>(KeyMutation(mutation));
+    reply.mutation->quorums.is_covered = false;
+  }
   reply_to(mutation, std::move(reply));
   return TaskStatus::kFinished;
 }
@@ -477,13 +473,16 @@ void Writer::send_reply(Waiter&& waiter) {
   reply.timestamp_ms = waiter.timestamp_ms;
   reply.context = std::move(waiter.causal_token);
   reply.result = std::move(waiter.result);
-  reply.unconfirmed_subkeys = std::move(waiter.unconfirmed_subkeys);
   reply.dot = waiter.dot;
   reply.has_version_changed =
       waiter.partition_version != vnode.roles.partition_version || !vnode.roles.is_serving();
+  // A mutation with an effect carries its time to the other owners.
+  DelayedReply delayed{to_coordinator(vnode.self.node, waiter, std::move(reply)),
+                       waiter.partition_version, waiter.bucket, waiter.write_quorum,
+                       /*expiry_ms=*/waiter.dot.counter == 0 ? waiter.timestamp_ms : 0};
   if (turn.env.buggify(VnodeFaultPoint::kDuplicateMutationReply))
-    reply_to(waiter, KeyMutationReply(reply));
-  reply_to(waiter, std::move(reply));
+    gate_.send_reply(DelayedReply(delayed));
+  gate_.send_reply(std::move(delayed));
 }
 
 }  // namespace vordb::vnode

@@ -14,6 +14,7 @@
 
 #include "core/vnode/common/component.h"
 #include "core/vnode/home/home_barrier.h"
+#include "core/vnode/home/quorum_gate.h"
 #include "core/vnode/write/request_tracker.h"
 
 namespace vordb::vnode {
@@ -32,8 +33,9 @@ class WriteState {
 class Writer : Component {
  public:
   // `is_stale` means that this owner may lack many writes (D18).
-  Writer(const Component& component, WriteState& state, const HomeBarrier& home, bool is_stale)
-      : Component(component), state_(state), home_(home), is_stale_(is_stale) {}
+  Writer(const Component& component, WriteState& state, const HomeBarrier& home,
+         const QuorumGate& gate, bool is_stale)
+      : Component(component), state_(state), home_(home), gate_(gate), is_stale_(is_stale) {}
 
   static KeyTask make_task(KeyMutation&& mutation);
   // Runs a task from make_task() until it ends or has to wait. A waiting task is passed in again.
@@ -49,7 +51,7 @@ class Writer : Component {
 
   // ---- loading and checking
   bool has_timed_out(const MutateTask& mutate) const;
-  bool must_wait_for_budget(const MutateTask& mutate, const types::DataType& type) const;
+  bool must_wait_for_budget(const MutateTask& mutate, const Bucket& bucket) const;
   TaskStatus wait_for_budget(KeyTask& task);
   void charge_budget(uint64_t bytes);
   void plan(KeyTask& task, const Bucket* bucket);
@@ -68,8 +70,7 @@ class Writer : Component {
 
   // ---- replies
   // Queues the reply until the open commit group is durable. `dot` is empty for a no-op.
-  void acknowledge(KeyTask& task, const crdt::Dot& dot, Hlc hlc,
-                   std::vector<std::string> unconfirmed_subkeys = {});
+  void acknowledge(KeyTask& task, const crdt::Dot& dot, Hlc hlc);
   std::string make_reply_token(const KeyTask& task, Hlc hlc) const;
   TaskStatus repeat_result(KeyTask& task);
   TaskStatus request_read(KeyMutation&& mutation);
@@ -77,6 +78,7 @@ class Writer : Component {
 
   WriteState& state_;
   HomeBarrier home_;
+  QuorumGate gate_;
   bool is_stale_;
 };
 

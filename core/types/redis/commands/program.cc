@@ -15,8 +15,8 @@ constexpr size_t kMaxRewrittenBytes = 64 << 20;
 // A command such as HSCAN or SPOP visits all loaded members even if its reply is empty. An entry
 // counts as 2 bytes, plus its name if that is matched against a pattern. One page always fits.
 constexpr size_t kMaxScannedBytes = 8 << 20;
-// A coordinator runs read-only transactions as their data arrives, without the budget per turn that
-// an owner has for writes. Each may therefore cost only a few pages.
+// An owner runs read-only transactions as their data arrives, without the budget per turn that it
+// has for writes. Each may therefore cost only a few pages.
 constexpr size_t kMaxReadOnlyVisits = 5 * kMaxPageMembers;
 
 size_t scanned_bytes(const Command& command, const KeyState& state) {
@@ -230,21 +230,6 @@ bool Program::may_expand() const {
     const Command& command = *step.command;
     return !command.has(Command::kWrites) || command.name == "append" ||
            command.name == "setrange" || writes_and_returns_value(command, step.arguments);
-  });
-}
-
-bool Program::reads_only_header() const {
-  return std::all_of(steps_.begin(), steps_.end(),
-                     [](const Step& step) { return step.command->needs == Needs::kHeader; });
-}
-
-bool Program::reads_only_members_of(Type type) const {
-  return std::all_of(steps_.begin(), steps_.end(), [&](const Step& step) {
-    const Needs needs = step.command->needs;
-    return step.command->member_type() == type &&
-           (needs == Needs::kOneMember || needs == Needs::kEachMember ||
-            needs == Needs::kEachField ||
-            (!is_transaction() && (needs == Needs::kAllMembers || needs == Needs::kPage)));
   });
 }
 

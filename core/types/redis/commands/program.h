@@ -1,7 +1,7 @@
 // A program is the list of Redis commands in a single-key request: one command, or a transaction on
 // one key. The commands' arguments determine which of the key's members (set elements or hash
 // fields) must be loaded. The program then runs without interruption. It runs on one of the key's
-// replicas if it writes, and on the coordinator otherwise.
+// replicas.
 //
 // The key's other entries, its header, are always loaded. A Selection lists the members to load by
 // subkey, their identifier in storage, and may add one scan over consecutive members.
@@ -14,6 +14,7 @@
 #include <string_view>
 
 #include "absl/container/inlined_vector.h"
+#include "core/api/client_api.h"
 #include "core/api/selection.h"
 #include "core/env/random.h"
 #include "core/types/redis/commands/command_table.h"
@@ -29,11 +30,6 @@ inline constexpr size_t kMaxProgramCommands = 10'000;
 inline constexpr size_t kMaxProgramBytes = 3 << 20;
 inline constexpr size_t kMaxTransactionOnKeyBytes = kMaxValueBytes + 2 * kMaxMemberBytes;
 inline constexpr size_t kMaxScriptBytes = 256 << 10;
-// The maximum number of members that one request returns for SMEMBERS, SSCAN and similar commands.
-inline constexpr uint32_t kMaxPageMembers = 10'000;
-// To pick N random members, a command loads N + kSampleSlack consecutive ones to choose from.
-inline constexpr uint32_t kSampleSlack = 64;
-
 // The number of members that a command names or removes, and at least 1.
 size_t member_count(const Command& command, Arguments arguments);
 // Returns the error for something of `bytes` bytes that exceeds `limit`.
@@ -96,10 +92,6 @@ class Program {
   bool returns_data() const;
   // Whether the stored data or the replies can be much larger than the commands.
   bool may_expand() const;
-  // Whether no command needs any member to be loaded.
-  bool reads_only_header() const;
-  // Whether the replies depend only on the members that select() loads, if the key has this type.
-  bool reads_only_members_of(Type type) const;
   // Whether there may be several commands. They cannot be paginated or applied in several steps.
   bool is_transaction() const { return steps_.size() > 1 || has(Command::kScript); }
   // Whether a command returns members that it does not name.

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/assert.h"
 #include "core/crdt/counter.h"
 
 namespace vordb::redis {
@@ -81,6 +82,8 @@ Entry KeyWriter::make_superseding_entry(std::string_view subkey) const {
 }
 
 void KeyWriter::replace(std::string_view subkey, crdt::Payload payload) {
+  VORDB_ASSERT(dot_.counter != 0, "a command must write its entries under its dot (R4)");
+  VORDB_ASSERT(subkey != crdt::kSummarySubkey, "a summary must not be replicated (R7)");
   Entry entry = make_superseding_entry(subkey);
   entry.live.push_back({dot_, std::move(payload)});
   editor_.put(subkey, std::move(entry));
@@ -147,6 +150,8 @@ void KeyWriter::delete_expiry() {
 }
 
 void KeyWriter::set_member(const KeyView& key, std::string_view member, std::string_view value) {
+  VORDB_ASSERT(!key.exists() || key.type() == type_of(member),
+               "a member must join an instance of its own type (R1, R3)");
   if (!key.exists()) delete_expiry();
   crdt::Payload payload;
   payload.instance = instance_for(key);
@@ -178,7 +183,7 @@ void KeyWriter::reset_subtotals(std::string_view field) {
 // Without this, every restart would add a subtotal to the key.
 const KeyEntry* KeyWriter::find_inherited_subtotal(std::string_view prefix, Hlc instance) const {
   for (const KeyEntry& e : entries_with_prefix(state(), prefix)) {
-    if (is_subtotal(e.subkey) && latest_instance(*e.entry) == instance &&
+    if (is_subtotal(e.subkey) && e.entry->latest_instance() == instance &&
         crdt::can_continue_counter(*e.entry, dot_.replica, are_predecessors_sealed_))
       return &e;
   }
@@ -187,6 +192,8 @@ const KeyEntry* KeyWriter::find_inherited_subtotal(std::string_view prefix, Hlc 
 
 bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t amount) {
   const Type type = prefix == kStringSubtotalPrefix ? Type::kString : Type::kHash;
+  VORDB_ASSERT(!key.exists() || key.type() == type,
+               "a subtotal must join an instance of its own type (R1, R8)");
   const Hlc instance = instance_for(key);
   std::string subkey = subtotal_subkey(prefix, dot_.replica, /*index=*/0);
   const Entry* continued = nullptr;
@@ -197,7 +204,7 @@ bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t a
   const std::string_view own(subkey.data(), subkey.size() - 1);
   for (const KeyEntry& e : entries_with_prefix(state(), own)) {
     if (e.entry->live.empty()) continue;
-    const Hlc created = latest_instance(*e.entry);
+    const Hlc created = e.entry->latest_instance();
     const bool is_next = uint8_t(e.subkey.back()) == index;
     const bool is_used = crdt::is_counter_present(*e.entry) && !key.is_obsolete(type, created);
     if (created == instance || (is_next && is_used && index == UINT8_MAX)) {
@@ -298,7 +305,7 @@ void KeyWriter::purge(const KeyView& now, const KeyView& stable, std::string_vie
                       std::string_view end) {
   const auto instance_of = [](const KeyEntry& e) {
     const bool is_string = e.subkey == crdt::kStringSubkey && !e.entry->live.empty();
-    return is_string ? e.entry->live.back().payload.hlc : latest_instance(*e.entry);
+    return is_string ? e.entry->live.back().payload.hlc : e.entry->latest_instance();
   };
   std::optional<std::string> winner;
   for (const KeyEntry& e : state().entries) {

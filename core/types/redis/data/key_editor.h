@@ -7,7 +7,6 @@
 // holds one replica's increments of a value. An instance is one lifetime of the key, identified by
 // its creation timestamp, and is obsolete once it was overwritten or has expired. The expiry entry
 // holds the time that EXPIRE sets. An entry's live dots are the writes that are in effect in it.
-// Labels such as R4 refer to rules in docs/internals/redis.md.
 #pragma once
 
 #include <cstdint>

@@ -15,7 +15,7 @@ namespace vordb::redis {
 
 namespace {
 
-constexpr size_t kPositionBytes = 1 + 4;  // the tag and the hash
+using crdt::kPositionBytes;
 
 // CRC-16/XMODEM, as in the Redis Cluster specification.
 constexpr std::array<uint16_t, 256> kCrcTable = [] {
@@ -78,10 +78,6 @@ std::string member_subkey(Type type, std::string_view name) {
   return subkey;
 }
 
-std::string_view member_of(std::string_view subkey) {
-  return subkey.substr(0, crdt::kMemberPrefixBytes + name_of(subkey).size());
-}
-
 std::string_view name_of(std::string_view subkey) {
   return subkey.substr(crdt::kMemberPrefixBytes,
                        read_big_endian<uint32_t>(subkey.substr(kPositionBytes)));
@@ -117,11 +113,7 @@ std::string position_begin(Type type, uint32_t position) {
   return bound;
 }
 
-std::string position_end(std::string_view subkey) {
-  return vnode::prefix_end(std::string(subkey.substr(0, kPositionBytes)));
-}
-
-// The padding restores the trailing zero bytes that position_end() omits.
+// The padding restores the trailing zero bytes that page_end_after() omits.
 uint32_t position_of(std::string_view bound) {
   std::string padded(bound);
   padded.resize(kPositionBytes);

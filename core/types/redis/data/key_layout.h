@@ -21,6 +21,7 @@
 
 #include "core/crdt/dot.h"
 #include "core/crdt/key_state.h"
+#include "core/types/layout.h"
 
 namespace vordb::redis {
 
@@ -29,6 +30,11 @@ inline constexpr size_t kMaxMemberBytes = 1'000'000;  // set elements and hash f
 inline constexpr size_t kMaxValueBytes = 8'000'000;
 // A hash of up to this many fields is listed in insertion order (R10 in docs/internals/redis.md).
 inline constexpr size_t kMaxOrderedFields = 128;
+
+// The maximum number of members that one request returns for SMEMBERS, SSCAN and similar commands.
+inline constexpr uint32_t kMaxPageMembers = 10'000;
+// To pick N random members, a command loads N + kSampleSlack consecutive ones to choose from.
+inline constexpr uint32_t kSampleSlack = 64;
 
 // If instances of different types have the same timestamp, the higher enumerator wins.
 enum class Type : uint8_t { kNone, kHash, kSet, kString };
@@ -65,9 +71,8 @@ std::string_view members_end(Type type);
 
 // Returns the subkey of a set element, or of a hash field's value.
 std::string member_subkey(Type type, std::string_view name);
-// member_of() returns the member_subkey() of the member that an entry belongs to, and name_of()
-// returns its name. `subkey` may also identify a hash field's subtotal.
-std::string_view member_of(std::string_view subkey);
+using types::member_of;
+// Returns the name of the member that an entry belongs to.
 std::string_view name_of(std::string_view subkey);
 // Returns the exclusive upper bound of the subkeys of one member, including its subtotals.
 std::string member_end(std::string_view member);
@@ -85,8 +90,6 @@ std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string
 // Members with the same position are always on the same page. Returns the inclusive lower bound of
 // the subkeys at `position`.
 std::string position_begin(Type type, uint32_t position);
-// Returns the exclusive upper bound of the subkeys that have the same position as `subkey`.
-std::string position_end(std::string_view subkey);
 // The inverse of position_begin(). Returns 0 for the end of the members.
 uint32_t position_of(std::string_view bound);
 

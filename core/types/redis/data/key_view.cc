@@ -25,12 +25,6 @@ Hlc just_after(Hlc instance) { return Hlc{instance.word + 1}; }
 
 Value::Value(__int128 sum) : sum_(format_integer(sum)) {}
 
-Hlc latest_instance(const crdt::Entry& entry) {
-  Hlc latest;
-  for (const crdt::LiveDot& live : entry.live) latest = std::max(latest, live.payload.instance);
-  return latest;
-}
-
 KeyView::KeyView(const KeyState& state, uint64_t now_ms)
     : state_(state), now_ms_(now_ms), summary_(Summary::stored_in(state)) {
   for (const KeyEntry& e : state.entries) {
@@ -123,7 +117,7 @@ std::optional<Value> KeyView::add_subtotals(Type type, const std::string* text,
   bool has_subtotals = false;
   __int128 sum = 0;
   for (const KeyEntry& e : subtotals) {
-    if (!crdt::is_counter_present(*e.entry) || is_obsolete(type, latest_instance(*e.entry)))
+    if (!crdt::is_counter_present(*e.entry) || is_obsolete(type, e.entry->latest_instance()))
       continue;
     const crdt::CounterSubtotal subtotal = crdt::counter_subtotal(*e.entry);
     sum += static_cast<__int128>(subtotal.p) - static_cast<__int128>(subtotal.n);
@@ -175,7 +169,7 @@ std::vector<std::string_view> KeyView::members(std::string_view begin) const {
   for (const KeyEntry& e : entries_with_prefix(state_, members_begin(type_))) {
     const bool is_present =
         is_subtotal(e.subkey) ? crdt::is_counter_present(*e.entry) : !e.entry->live.empty();
-    if (!is_present || e.subkey < begin || is_obsolete(type_, latest_instance(*e.entry))) continue;
+    if (!is_present || e.subkey < begin || is_obsolete(type_, e.entry->latest_instance())) continue;
     const std::string_view subkey = member_of(e.subkey);
     if (found.empty() || found.back() != subkey) found.push_back(subkey);
   }

@@ -12,7 +12,6 @@
 //
 // Replicas that create a key concurrently start different instances. An expiration time therefore
 // applies to all instances before its horizon, which is that time or the key's deletion.
-// Labels such as R1 refer to rules in docs/internals/redis.md.
 #pragma once
 
 #include <algorithm>
@@ -145,8 +144,5 @@ class KeyView {
   Type type_ = Type::kNone;
   Hlc instance_;
 };
-
-// Returns the newest instance for which a member or subtotal entry holds a value, or 0 if none.
-Hlc latest_instance(const crdt::Entry& entry);
 
 }  // namespace vordb::redis

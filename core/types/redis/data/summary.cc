@@ -19,28 +19,6 @@ constexpr size_t kSummaryRowBytes = 1 + 3 * 8;
 
 }  // namespace
 
-uint64_t member_digest(const Summary& summary, const KeyState& state,
-                       std::span<const std::string> members, bool digest_covers_all_members) {
-  Fingerprint fingerprint;
-  for (const Summary::Row& row : summary.rows) {
-    fingerprint.add(uint8_t(row.type));
-    fingerprint.add(row.instance.word);
-    if (digest_covers_all_members) fingerprint.add(row.dots);
-  }
-  if (digest_covers_all_members) return fingerprint.digest().first;
-  for (const std::string& member : members) {
-    for (const KeyEntry& e : entries_with_prefix(state, member)) {
-      for (const crdt::LiveDot& live : e.entry->live) {
-        fingerprint.add(live.dot.replica.node);
-        fingerprint.add(live.dot.replica.incarnation);
-        fingerprint.add(live.dot.replica.generation);
-        fingerprint.add(live.dot.counter);
-      }
-    }
-  }
-  return fingerprint.digest().first;
-}
-
 SharedEntry summary_entry(std::string encoded) {
   auto entry = std::make_shared<crdt::Entry>();
   crdt::LiveDot& live = entry->live.emplace_back();
@@ -98,18 +76,6 @@ void Summary::store_in(KeyState& state) const {
   const crdt::Entry* stored = state.find(crdt::kSummarySubkey);
   if (!stored || encoded_summary(*stored) != bytes)
     state.set(crdt::kSummarySubkey, summary_entry(std::move(bytes)));
-}
-
-uint64_t Summary::total_members() const {
-  uint64_t total = 0;
-  for (const Row& each : rows) total += each.members;
-  return total;
-}
-
-bool Summary::has_same_instances(const Summary& other) const {
-  return std::equal(
-      rows.begin(), rows.end(), other.rows.begin(), other.rows.end(),
-      [](const Row& a, const Row& b) { return a.type == b.type && a.instance == b.instance; });
 }
 
 Summary::Row& Summary::row(Type type, Hlc instance) {

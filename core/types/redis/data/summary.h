@@ -8,7 +8,7 @@
 // entry that EXPIRE writes.
 //
 // Each replica derives the summary from its own data and writes both atomically. The summary is
-// never replicated. Labels such as R7 refer to rules in docs/internals/redis.md.
+// never replicated.
 #pragma once
 
 #include <cstdint>
@@ -46,24 +46,12 @@ struct Summary {
   void add(std::span<const KeyEntry> member) { count(member, /*delta=*/1); }
   void subtract(std::span<const KeyEntry> member) { count(member, /*delta=*/-1); }
 
-  // The number of members of all types and instances.
-  uint64_t total_members() const;
-  // Compares the rows without their counts. Owners whose summaries agree in this also agree on the
-  // type of the key, so a quorum read of specific members need not load the others.
-  bool has_same_instances(const Summary& other) const;
   bool operator==(const Summary&) const = default;
 
  private:
   Row& row(Type type, Hlc instance);
   void count(std::span<const KeyEntry> member, int delta);
 };
-
-// Returns a hash of the data that a write's result depends on. Comparing it with the hash of a
-// quorum read's result shows whether a replica is out of date. The hash always covers the types and
-// instances in `summary`. With `digest_covers_all_members`, it also covers their Row::dots counts.
-// Otherwise it covers the IDs of the writes that are in effect for `members` in `state`.
-uint64_t member_digest(const Summary& summary, const KeyState& state,
-                       std::span<const std::string> members, bool digest_covers_all_members);
 
 // Convert between the encoded summary and its entry.
 SharedEntry summary_entry(std::string encoded);

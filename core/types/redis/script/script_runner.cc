@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/api/caught_errors.h"
 #include "core/base/sort_unique.h"
 #include "core/types/redis/commands/functions.h"
-#include "core/types/redis/script/caught_errors.h"
 #include "core/types/redis/script/script.h"
 
 namespace vordb::redis {

@@ -1,7 +1,6 @@
 // Executes the Lua scripts of one program, and the commands that they call (L1, L2). A script may
 // access only the program's key, and the members that it needs are not known beforehand. The runner
 // loads those that are in memory, and collects the others, so that the program can be run again.
-// Labels such as L1 refer to rules in docs/internals/scripts.md.
 #pragma once
 
 #include <cstdint>

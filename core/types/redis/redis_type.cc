@@ -6,12 +6,12 @@
 // summary that counts the members, and the string's subtotals, each of which holds one replica's
 // increments. Overwriting or expiring a key only hides its members. A purge removes them later, and
 // the header entries that hid them are dropped last.
-// Labels such as R5 refer to rules in docs/internals/redis.md, and C16 to one in membership.md.
 #include "core/types/redis_type.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "core/base/assert.h"
 #include "core/base/sort_unique.h"
 #include "core/crdt/counter.h"
 #include "core/crdt/register.h"
@@ -19,7 +19,7 @@
 #include "core/types/data_type.h"
 #include "core/types/redis/commands/program.h"
 #include "core/types/redis/data/key_editor.h"
-#include "core/types/redis/script/caught_errors.h"
+#include "core/types/redis/data/member_plan.h"
 #include "core/types/redis/script/script_runner.h"
 
 namespace vordb::types {
@@ -31,9 +31,13 @@ using redis::KeyView;
 using redis::KeyWriter;
 using redis::Program;
 
-// Adds the member that the entry belongs to. The header is always loaded.
-void select_entry(std::string_view subkey, Selection& selection) {
-  if (!redis::is_header(subkey)) selection.members.emplace_back(redis::member_of(subkey));
+const Program& program_of(const KeyMutation& mutation) {
+  return mutation.parsed.parse<Program>(mutation.value);
+}
+
+ClientError malformed_error() {
+  return {ErrorCode::kBadRequest, Outcome::kRejected, "the command is malformed or too large",
+          "send at most 10,000,000 bytes per key"};
 }
 
 void add_changes(KeyEditor& editor, Edit& edit) {
@@ -58,51 +62,10 @@ Edit to_edit(KeyEditor& editor) {
   return edit;
 }
 
-// Whether this owner may have a member that was removed according to the quorum read that preceded
-// the mutation (C16). A removal leaves no entry, so the coordinator cannot repair a member that it
-// did not see. It sends a hash of the members (the digest) and the quorum's dots (the causal
-// context) instead. If the owner has all those dots, a different digest is due to concurrent
-// commands. The digest of a large key omits its members, so a command that needs them all always
-// requires the dots.
-bool is_behind_quorum(const KeyMutation& mutation, const LoadedKey& key,
-                      const CheckContext& context) {
-  if (!mutation.causal_context) return false;
-  const Selection& selection = *key.selection;
-  const redis::Summary summary = redis::Summary::stored_in(key.state);
-  const bool has_unchecked_members =
-      (selection.scan == MemberScan::kDeletion || selection.scan == MemberScan::kAllTypes) &&
-      !mutation.digest_covers_all_members && !summary.rows.empty();
-  return (has_unchecked_members || Program(mutation.value).has(redis::Command::kScript) ||
-          redis::member_digest(summary, key.state, selection.members,
-                               mutation.digest_covers_all_members) != mutation.member_digest) &&
-         !context.has_applied(mutation.causal_context->past);
-}
-
-// Returns the loaded entries that may have changed since the quorum read, and that W owners must
-// hold before a command without effect may report them (H7).
-std::vector<std::string> unconfirmed_subkeys(const KeyMutation& mutation, const LoadedKey& key) {
-  std::vector<std::string> subkeys;
-  if (!mutation.causal_context) return subkeys;
-  for (const KeyEntry& e : key.state.entries) {
-    const auto is_new = [&](const crdt::LiveDot& live) {
-      return !mutation.causal_context->past.contains(live.dot);
-    };
-    if (e.subkey != crdt::kSummarySubkey &&
-        std::any_of(e.entry->live.begin(), e.entry->live.end(), is_new))
-      subkeys.push_back(e.subkey);
-  }
-  // A member that was removed has no entry.
-  const std::vector<std::string>& named = key.selection->members;
-  if (redis::member_digest(redis::Summary::stored_in(key.state), key.state, named,
-                           mutation.digest_covers_all_members) != mutation.member_digest)
-    subkeys.insert(subkeys.end(), named.begin(), named.end());
-  return subkeys;
-}
-
 // Whether a large key is deleted in one step, by a tombstone. Without other owners, no concurrent
 // write needs to survive. Garbage collection removes the members later.
 bool uses_tombstone(const Program& program, const LoadedKey& key, bool is_sole_owner) {
-  return key.has_more && is_sole_owner && !program.lists_members();
+  return key.has_more() && is_sole_owner && !program.lists_members();
 }
 
 // Whether the names of the changed members are too long for the log record of one dot.
@@ -116,12 +79,11 @@ bool exceeds_dot_size(KeyEditor& editor) {
 std::optional<std::string> run_with_scripts(const Program& program, const KeyMutation& mutation,
                                             const LoadedKey& key, const WriteContext& context,
                                             KeyWriter& writer, Edit& edit) {
-  // After a quorum read, the selection must name the members that the result depends on (H7).
-  const bool has_all_members = context.allows_blind_writes && !mutation.causal_context &&
-                               redis::Summary::stored_in(key.state) == redis::Summary{};
-  redis::ScriptRunner scripts({.loaded = {*key.selection, context.seed, context.script_cost},
+  const bool has_all_members =
+      context.allows_blind_writes && redis::Summary::stored_in(key.state) == redis::Summary{};
+  redis::ScriptRunner scripts({.loaded = {key.selection, context.seed, context.script_cost},
                                .needed = program.select(/*page_begin=*/{}, context.seed),
-                               .is_scan_truncated = key.has_more,
+                               .is_scan_truncated = key.has_more(),
                                .has_all_members = has_all_members,
                                .is_disk_low = context.is_disk_low},
                               writer, *context.clock, *context.load_member);
@@ -153,7 +115,12 @@ std::optional<std::string> run_with_scripts(const Program& program, const KeyMut
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class RedisType final : public DataType {
  public:
-  constexpr RedisType() : DataType(Layout::kHeaderAndMembers) {}
+  constexpr RedisType()
+      : DataType({.main_entry = crdt::kStringSubkey,
+                  .header_end = redis::kMembersBegin,
+                  .members_end = redis::kMembersEnd,
+                  .has_summary = true,
+                  .runs_programs = true}) {}
 
   // ---- requests
 
@@ -162,81 +129,66 @@ class RedisType final : public DataType {
   }
 
   std::optional<ClientError> validate(const ClientRequest& request) const override {
-    const Program program(request.value);
+    const Program& program = request.parsed.parse<Program>(request.value);
     if (program.is_valid() && program.runs_on_owner() == mutates(request.operation))
       return std::nullopt;
-    return ClientError{ErrorCode::kBadRequest, Outcome::kRejected,
-                       "the command is malformed or too large",
-                       "send at most 10,000,000 bytes per key"};
+    return malformed_error();
   }
 
-  uint64_t plan_read(const ClientRequest& request, Random& random, KeyRead& read) const override {
-    const Program program(request.value);
+  MemberPlan plan_members(const Selection& selection, const MemberContext& context) const override {
+    return context.header ? redis::plan_members(selection, context)
+                          : DataType::plan_members(selection, context);
+  }
+
+  // ---- reads
+
+  LoadPlan plan_read(const ReadQuery& query, Random& random) const override {
+    const Program& program = query.parsed->parse<Program>(query.program);
+    if (!program.is_valid()) return {.needs_header = true};
     const uint64_t seed = program.draw_seed(random);
-    program.select(request.after.value_or(std::string()), seed).apply_to(read);
-    return seed;
+    return {/*needs_header=*/true, program.select(query.after.value_or(""), seed), seed};
   }
 
   ClientReply read(const ReadQuery& query, const KeyState& state) const override {
-    const Program program(query.commands);
-    if (query.has_more && program.is_transaction())
+    const Program& program = query.parsed->parse<Program>(query.program);
+    if (!program.is_valid() || program.runs_on_owner())
+      return ClientReply::from_error(malformed_error());
+    if (query.is_too_large || (query.has_more && program.is_transaction()))
       return ClientReply::from_error(redis::too_large_error());
-    // A page ends after all members at its last position. If `last` is too short to name a member,
-    // the merge of the owners' pages has already extended it to that bound.
-    const std::string_view last = query.last_subkey;
-    std::string page_end;
-    if (query.has_more)
-      page_end = last.size() < crdt::kMemberPrefixBytes ? last : redis::position_end(last);
-    if (redis::position_of(page_end) == 0) page_end.clear();  // no member can follow
-    ClientReply reply = redis::to_client_reply(
-        program.run(state, /*writer=*/nullptr,
-                    {query.now_ms, query.is_resp3, query.seed, query.page_begin, page_end}));
-    if (!page_end.empty() && exists(state, query.now_ms)) reply.next = std::move(page_end);
+    // Position 0 means that no member can follow.
+    const std::string_view page_end = redis::position_of(query.page_end) == 0 ? "" : query.page_end;
+    ClientReply reply = redis::to_client_reply(program.run(
+        state, /*writer=*/nullptr,
+        {query.now_ms, query.is_resp3, query.seed, query.after.value_or(""), page_end}));
+    if (!page_end.empty() && is_visible(state, query.now_ms)) reply.next = page_end;
     return reply;
   }
 
-  std::vector<std::string> dependencies(const KeyMutation& mutation, const Bucket&) const override {
-    return Program(mutation.value).select(/*page_begin=*/{}, /*seed=*/0).members;
+  bool is_visible(const KeyState& header, uint64_t now_ms) const override {
+    return KeyView(header, now_ms).exists();
   }
 
   // ---- mutations
 
-  bool adds_data(const KeyMutation& mutation) const override {
-    const Program program(mutation.value);
-    return program.is_valid() && program.has(redis::Command::kAddsData);
-  }
-
-  bool may_expand(const KeyMutation& mutation) const override {
-    const Program program(mutation.value);
-    return program.is_valid() && program.may_expand();
+  MutationTraits traits(const KeyMutation& mutation, const Bucket&) const override {
+    const Program& program = program_of(mutation);
+    return {.adds_data = program.is_valid() && program.has(redis::Command::kAddsData),
+            .may_expand = program.is_valid() && program.may_expand()};
   }
 
   LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const override {
-    LoadPlan plan;
-    Selection& selection = plan.selection.emplace();
-    const Program program(mutation.value);
-    if (!program.is_valid()) return plan;
+    const Program& program = program_of(mutation);
+    if (!program.is_valid()) return {};
     if (context.script)
-      return {.selection = context.script->selection, .seed = context.script->seed};
-    plan.seed = program.draw_seed(context.random);
-    selection = program.select(/*page_begin=*/{}, plan.seed);
+      return {/*needs_header=*/true, context.script->selection, context.script->seed};
+    const uint64_t seed = program.draw_seed(context.random);
+    Selection selection = program.select(/*page_begin=*/{}, seed);
     selection.is_blind_write &= context.allows_blind_writes;
     if (context.resume_after) {
-      selection.begin = redis::position_end(*context.resume_after);
-      select_entry(*context.resume_after, selection);
+      selection.begin = page_end_after(*context.resume_after);
+      selection.members.emplace_back(member_of(*context.resume_after));
     }
-    return plan;
-  }
-
-  std::optional<ClientError> check(const KeyMutation& mutation, const LoadedKey& key,
-                                   const CheckContext& context) const override {
-    if (key.is_too_large) return redis::too_large_error();
-    if (context.is_first_step && is_behind_quorum(mutation, key, context)) return replica_behind();
-    if (!key.has_more) return std::nullopt;
-    const Program program(mutation.value);
-    if (program.is_transaction() && !uses_tombstone(program, key, context.is_sole_owner))
-      return redis::too_large_error();
-    return std::nullopt;
+    return {/*needs_header=*/true, std::move(selection), seed};
   }
 
   // The first step runs the commands. Further steps only continue the deletion of a large key.
@@ -244,15 +196,17 @@ class RedisType final : public DataType {
   // acknowledges the last step has the earlier ones too.
   Edit apply(KeyMutation& mutation, const LoadedKey& key,
              const WriteContext& context) const override {
-    const Program program(mutation.value);
-    if (!program.is_valid()) {
-      return Edit::rejection(
-          {ErrorCode::kBadRequest, Outcome::kRejected, "the command is malformed", ""});
+    const Program& program = program_of(mutation);
+    if (!program.is_valid()) return Edit::rejection(malformed_error());
+    const bool has_tombstone = uses_tombstone(program, key, context.is_sole_owner);
+    if (key.is_too_large || (key.has_more() && program.is_transaction() && !has_tombstone)) {
+      Edit edit = Edit::rejection(redis::too_large_error());
+      edit.expanded_bytes = key.member_bytes;
+      return edit;
     }
     const auto& [dot, hlc, clock, are_predecessors_sealed] = context.stamp;
     KeyEditor editor(key.state);
     KeyWriter writer(editor, clock, dot, hlc, are_predecessors_sealed);
-    const bool has_tombstone = uses_tombstone(program, key, context.is_sole_owner);
     if (has_tombstone) writer.delete_with_tombstones();
     if (context.certain_expiry_time)
       writer.limit_cutoff(*context.certain_expiry_time, /*may_purge=*/!context.is_purged);
@@ -273,7 +227,7 @@ class RedisType final : public DataType {
       // Other commands were already split by the size of their arguments.
       const bool may_exceed_dot =
           program.has(redis::Command::kScript) ||
-          ((program.is_transaction() || key.selection->scan == MemberScan::kSample) &&
+          ((program.is_transaction() || key.selection.scan == MemberScan::kSample) &&
            key.member_bytes + mutation.value.size() > kMaxDotBytes);
       if (!result || (may_exceed_dot && exceeds_dot_size(editor))) {
         edit.error = redis::too_large_error();
@@ -282,36 +236,20 @@ class RedisType final : public DataType {
       edit.result = *std::move(result);
     }
     edit.highest_hlc = writer.hlc();
-    if (key.has_more && writer.has_removed_key() && !has_tombstone) {
+    if (key.has_more() && writer.has_removed_key() && !has_tombstone) {
       edit.resume_after = key.last_subkey;
       editor.attach(key.last_subkey);
     }
     add_changes(editor, edit);
-    if (edit.changes.empty()) edit.unconfirmed_subkeys = unconfirmed_subkeys(mutation, key);
     return edit;
   }
 
-  // ---- merges and listings
-
-  LoadPlan plan_replace(std::vector<std::string> subkeys) const override {
-    LoadPlan plan;
-    Selection& selection = plan.selection.emplace();
-    for (const std::string& subkey : subkeys) select_entry(subkey, selection);
-    sort_unique(selection.members);
-    return plan;
-  }
+  // ---- merges
 
   Edit replace(KeyState& state, Replacements&& entries) const override {
     KeyEditor editor(state);
     for (auto& [subkey, entry] : entries) editor.put(subkey, std::move(entry));
     return to_edit(editor);
-  }
-
-  // Unused: listings call exists() for this type.
-  bool is_visible(std::string_view, const crdt::Entry&, uint64_t) const override { return false; }
-
-  bool exists(const KeyState& header, uint64_t now_ms) const override {
-    return KeyView(header, now_ms).exists();
   }
 
   // ---- garbage collection
@@ -324,8 +262,11 @@ class RedisType final : public DataType {
     return counter_type().due_time(subkey, entry);
   }
 
-  bool can_drop(const crdt::Entry& entry, const Stability& stability) const override {
-    return counter_type().can_drop(entry, stability);
+  Edit drop(KeyState& state, std::string_view subkey, const Stability& stability) const override {
+    if (subkey == crdt::kSummarySubkey)
+      return drop_header(state, *stability.clock, stability.local);
+    if (!crdt::can_drop_counter(*state.find(subkey), stability.global)) return {};
+    return drop_entry(*this, state, subkey);
   }
 
   // No owner drops a header entry that visible data depends on.
@@ -345,30 +286,28 @@ class RedisType final : public DataType {
     return KeyView(header, /*now_ms=*/0).due_time();
   }
 
-  LoadPlan plan_purge(const std::optional<std::string>& resume_after) const override {
-    return {.selection =
-                Selection{.scan = MemberScan::kPurge,
-                          .begin = resume_after.value_or(std::string(redis::kMembersBegin))}};
-  }
-
   // Removes the hidden entries in one page of the key (R5). `stable_time` is the timestamp up to
   // which this owner has merged all mutations.
   Edit purge(const LoadedKey& key, const Stamp& stamp, Hlc stable_time) const override {
-    const std::string_view end = key.has_more ? key.page_end : redis::kMembersEnd;
+    const std::string_view end = key.has_more() ? key.page_end : redis::kMembersEnd;
     KeyEditor editor(key.state);
     KeyWriter writer(editor, stamp.clock, stamp.dot, stamp.hlc);
-    const Hlc purge_time = key.selection->purge_time;
+    const Hlc purge_time = key.selection.purge_time;
     const KeyView stable = KeyView::at_stable_time(key.state, std::max(stable_time, purge_time));
     if (purge_time != Hlc{}) writer.purge_header(stable);
-    writer.purge(KeyView(key.state, stamp.hlc.ms()), stable, key.selection->begin, end);
+    const KeyView now(key.state, stamp.hlc.ms());
+    const bool did_exist = now.exists();
+    writer.purge(now, stable, key.selection.begin, end);
     Edit edit = to_edit(editor);
+    VORDB_SLOW_ASSERT(is_visible(key.state, stamp.hlc.ms()) == did_exist,
+                      "a purge must neither remove nor revive a key (R5)");
     if (end != redis::kMembersEnd) edit.resume_after = end;
     return edit;
   }
 
+ private:
   // Drops the header entries that no longer hide anything, on this owner only (R6).
-  Edit drop_header(KeyState& header, const crdt::VnodeClock& clock,
-                   Hlc stable_time) const override {
+  static Edit drop_header(KeyState& header, const crdt::VnodeClock& clock, Hlc stable_time) {
     KeyEditor editor(header);
     // Once an entry is dropped, only the base (the gap-free prefix) of the vnode clock keeps its
     // write from returning.
@@ -409,18 +348,10 @@ const DataType& redis_type() {
 
 bool redis_commands_write(std::string_view commands) { return Program(commands).runs_on_owner(); }
 
-bool redis_commands_run_script(std::string_view commands) {
-  return Program(commands).has(redis::Command::kScript);
+void set_redis_permissions(ClientRequest& request) {
+  const Program& program = request.parsed.parse<Program>(request.value);
+  request.returns_data = program.returns_data();
+  request.runs_script = program.has(redis::Command::kScript);
 }
-
-bool redis_commands_return_data(std::string_view commands) {
-  return Program(commands).returns_data();
-}
-
-void redis_take_caught_errors(std::string& replies, std::vector<std::string>& errors) {
-  redis::take_caught_errors(replies, errors);
-}
-
-ClientError redis_too_large_error() { return redis::too_large_error(); }
 
 }  // namespace vordb::types

@@ -1,13 +1,12 @@
 // A script can catch the error for an unsupported command, which its client's node must report
 // nevertheless. The owner that runs the script therefore puts such errors in front of the replies,
-// each marked like a RESP attribute, and the coordinator removes them.
+// each marked like a RESP attribute, and the connection removes them.
 #pragma once
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
-
-#include "core/types/redis/commands/resp.h"
 
 namespace vordb::redis {
 
@@ -19,9 +18,10 @@ inline void prepend_caught_error(std::string_view error, std::string& replies) {
 // Removes the caught errors from `replies`, and appends them to `errors`.
 inline void take_caught_errors(std::string& replies, std::vector<std::string>& errors) {
   while (replies.starts_with("|-")) {
-    std::string_view rest = std::string_view(replies).substr(1);
-    errors.emplace_back(take_reply(rest));
-    replies.erase(0, replies.size() - rest.size());
+    const size_t end =
+        std::min(replies.find('\n'), replies.size() - 1) + 1;  // an error is one line
+    errors.push_back(replies.substr(1, end - 1));
+    replies.erase(0, end);
   }
 }
 

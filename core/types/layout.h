@@ -1,0 +1,70 @@
+// The layout that the keys of all types share. A key consists of entries (core/crdt/entry.h), each
+// identified by a subkey. Its *header* is small, and is loaded and cached as a whole. The header is
+// followed by any number of *members*, such as set elements or hash fields, which are loaded
+// individually or in pages. A member consists of one entry, or of several with a common prefix.
+//
+// The header may begin with a *summary*, which each owner derives from the other entries, for
+// example to count the members. It is written with them, and is never replicated.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/fields.h"
+#include "core/crdt/entry.h"
+
+namespace vordb::types {
+
+// The facts about a type that the vnode and the coordinator need.
+struct Layout {
+  // The subkey of the only header entry that a key without a summary can have, which a point read
+  // loads. Nullopt if there may be several.
+  std::optional<std::string_view> main_entry = {};
+  std::string_view header_end;  // the exclusive upper bound of the header's subkeys
+  std::string_view members_end =
+      {};  // that of the members' subkeys; empty: the type has no members
+  // Whether keys may have a summary. Such a key is garbage-collected as a whole.
+  bool has_summary = false;
+  // Whether requests are programs that one owner executes, reads included. Otherwise the
+  // coordinator of a read merges the entries of several owners.
+  bool runs_programs = false;
+
+  bool has_members() const { return !members_end.empty(); }
+  // Whether a key is one entry, whose writes timestamps order.
+  bool is_single_entry() const { return main_entry && !has_members(); }
+};
+
+// Returns the prefix that the entries of this entry's member share, or `subkey` for a header entry.
+std::string_view member_of(std::string_view subkey);
+// Returns the subkey at which the next page starts if a page has reached this entry. Members with
+// the same hash are on the same page, so that the hash can serve as a cursor.
+std::string page_end_after(std::string_view subkey);
+
+// A planned read of one entry, or of the subkeys in [begin, end).
+struct Fetch {
+  std::string begin;
+  std::string end = {};  // empty for one entry
+  uint64_t limit = 0;    // the number of members still wanted; 0: all
+  Hlc since = {};        // entries whose Payload::instance is before this time are skipped
+  // If not 0, the fetch picks existing members, as for SPOP, rather than reading a page. It may
+  // omit this many of them to save memory, and it continues in the next fetch.
+  uint32_t sample_slack = 0;
+  bool skips_removed = false;  // whether removed entries and reset counters are skipped
+  bool is_skipping = false;    // the last read found no member, so the next uses a full page
+
+  bool is_sample() const { return sample_slack != 0; }
+  VORDB_FIELDS(Fetch, begin, end, limit, since, sample_slack, skips_removed, is_skipping)
+};
+
+// The reads that load the selected members of a key.
+struct MemberPlan {
+  std::vector<Fetch> fetches;  // performed from the back
+  // Whether the key has no other members than those in the ranges of `fetches`.
+  bool covers_all_members = false;
+  bool exceeds_limit = false;  // the selection has too many members, so its scan is omitted
+};
+
+}  // namespace vordb::types

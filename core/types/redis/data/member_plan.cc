@@ -1,0 +1,123 @@
+#include "core/types/redis/data/member_plan.h"
+
+#include <algorithm>
+#include <string>
+
+#include "core/types/redis/data/key_view.h"
+
+namespace vordb::redis {
+
+namespace {
+
+using types::Fetch;
+using types::MemberContext;
+using types::MemberPlan;
+
+// The number of members that are neither removed, replaced nor expired, of any type.
+uint64_t live_members(const KeyView& key) {
+  uint64_t count = 0;
+  for (const Summary::Row& row : key.summary().rows)
+    count += key.is_obsolete(row.type, row.instance) ? 0 : row.members;
+  return count;
+}
+
+// A sample starts at the random subkey `begin` and wraps around. Its limit includes kSampleSlack
+// spare members. If the key is small enough, it is read whole instead.
+void plan_sample(const Selection& selection, const KeyView& key, MemberPlan& plan) {
+  const bool needs_all = key.size() + kSampleSlack <= selection.limit;
+  Fetch all{.begin = std::string(members_begin(key.type())),
+            .end = std::string(members_end(key.type())),
+            .limit = needs_all ? 0 : selection.limit,
+            .since = key.obsolete_before(),
+            .sample_slack = kSampleSlack,
+            .skips_removed = true};
+  if (!needs_all && all.begin < selection.begin) {
+    Fetch wrapped = all;
+    wrapped.end = selection.begin;
+    plan.fetches.push_back(std::move(wrapped));
+    all.begin = selection.begin;
+  }
+  plan.fetches.push_back(std::move(all));
+}
+
+void plan_scan(const Selection& selection, const KeyView& key, uint64_t step, MemberPlan& plan) {
+  const std::string& begin = selection.begin;
+  if (is_header(begin) || begin >= kMembersEnd) return;
+  const Type type = type_of(begin);
+  const std::string all_end(kMembersEnd);
+  const bool is_deletion = selection.scan == MemberScan::kDeletion;
+  const Hlc since = key.obsolete_before();
+  // Type::kNone matches members of any type.
+  if (is_deletion && selection.limit == 0) {
+    // One step of a DEL that may take several.
+    if (key.has_members_since(Type::kNone, key.replaced_before()))
+      plan.fetches.push_back({.begin = begin,
+                              .end = all_end,
+                              .limit = step,
+                              .since = key.replaced_before(),
+                              .skips_removed = true});
+  } else if (is_deletion || selection.scan == MemberScan::kAllTypes) {
+    // A transaction needs all members. Garbage does not count toward the limit.
+    plan.exceeds_limit = live_members(key) > (is_deletion ? step : selection.limit);
+    if (plan.exceeds_limit || !key.has_members_since(Type::kNone, since)) return;
+    plan.fetches.push_back({.begin = begin, .end = all_end, .since = since, .skips_removed = true});
+    plan.covers_all_members = true;
+  } else if (key.type() == type && selection.scan == MemberScan::kSample) {
+    plan_sample(selection, key, plan);
+  } else if (key.type() == type) {
+    // A hash that is listed in insertion order must not be split by the COUNT of HSCAN (R10).
+    const bool is_ordered = type == Type::kHash && key.size() <= kMaxOrderedFields;
+    plan.fetches.push_back({begin, std::string(members_end(type)),
+                            is_ordered ? kMaxPageMembers : selection.limit, since});
+    plan.covers_all_members =
+        position_of(begin) == 0 && key.summary().field_subtotals == 0 &&
+        std::ranges::all_of(key.summary().rows, [&](const auto& row) { return row.type == type; });
+  }
+}
+
+// Fetches a page of members if some are obsolete at the stable time, up to which all writes are
+// merged, or if concurrent writes gave the key several types. The newest type wins, and the removal
+// of the others must name one of its entries (R5), so that entry is fetched too.
+void plan_purge(const Selection& selection, const KeyView& key, const MemberContext& context,
+                MemberPlan& plan) {
+  const Hlc before =
+      KeyView::at_stable_time(*context.header, std::max(context.stable_time, selection.purge_time))
+          .obsolete_before();
+  const auto is_obsolete = [&](const Summary::Row& row) { return row.instance < before; };
+  if (!key.has_type_conflict() && std::ranges::none_of(key.summary().rows, is_obsolete)) return;
+  if (key.has_type_conflict() && key.type() != Type::kString) {
+    plan.fetches.push_back({.begin = std::string(members_begin(key.type())),
+                            .end = std::string(members_end(key.type())),
+                            .limit = 1,
+                            .since = key.instance(),
+                            .sample_slack = kSampleSlack,
+                            .skips_removed = true});
+  }
+  plan.fetches.push_back({std::max(selection.begin, std::string(kMembersBegin)),
+                          std::string(kMembersEnd), context.step_entries});
+}
+
+}  // namespace
+
+MemberPlan plan_members(const Selection& selection, const MemberContext& context) {
+  // The summary does not count the entries of removed members.
+  if (context.has_no_removed_entries && Summary::stored_in(*context.header) == Summary{})
+    return {.covers_all_members = true};
+  MemberPlan plan;
+  if (selection.is_header_only()) return plan;
+  const KeyView key(*context.header, context.now_ms);
+  if (selection.scan == MemberScan::kPurge) {
+    plan_purge(selection, key, context, plan);
+  } else if (selection.scan != MemberScan::kNone) {
+    plan_scan(selection, key, context.step_entries, plan);
+  }
+  plan.covers_all_members &= context.has_no_removed_entries;
+  for (auto member = selection.members.rbegin(); member != selection.members.rend(); ++member) {
+    const bool may_have_subtotals =
+        key.summary().field_subtotals != 0 && type_of(*member) == Type::kHash;
+    plan.fetches.push_back({*member, may_have_subtotals ? member_end(*member) : ""});
+  }
+  return plan;
+}
+
+}  // namespace vordb::redis

@@ -1,0 +1,126 @@
+// Gives the requests that one owner executes alone the guarantees of quorums (H7). It compares
+// vnode clocks, the sets of merged dots (mutation IDs), so it works alike for all keys and types:
+//
+// - A request waits until this vnode *covers* R owners: it has every dot that they had when the
+//   request arrived.
+// - A reply waits until W owners have *confirmed* every dot that this vnode had when it made the
+//   reply.
+//
+// This vnode counts as one owner, and a moving partition needs both quorums in both owner sets.
+// Only the dots of this site count. All that wait in one turn share a *round*: one probe to each
+// owner.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <variant>
+#include <vector>
+
+#include "core/api/messages.h"
+#include "core/base/fields.h"
+#include "core/vnode/common/component.h"
+
+namespace vordb::vnode {
+
+using GatedRequest = std::variant<KeyRead, KeyList, Box<KeyTask>>;
+
+class GateState {
+ public:
+  bool is_idle() const { return requests_.empty() && replies_.empty(); }
+
+ private:
+  friend class QuorumGate;
+
+  struct Wait {
+    uint64_t round = 0;  // the first one whose responses count
+    uint64_t since_us = 0;
+    BucketId bucket = 0;
+    OwnerQuorums quorums;
+    VORDB_FIELDS(Wait, round, since_us, bucket, quorums)
+  };
+  // The items in arrival order, by the size of their quorum. No queue is empty.
+  template <typename Item>
+  using Queues = std::map<uint8_t, std::deque<std::pair<Wait, Item>>>;
+
+  struct Peer {
+    uint64_t covered_round = 0;    // this vnode covers the peer's response to this round
+    uint64_t confirmed_round = 0;  // the peer has the dots of this round's probe
+    // The oldest and the latest response that this vnode does not cover yet, by round.
+    std::map<uint64_t, crdt::VnodeClock> uncovered_clocks;
+    VORDB_FIELDS(Peer, covered_round, confirmed_round, uncovered_clocks)
+  };
+
+  Queues<GatedRequest> requests_;
+  Queues<Envelope> replies_;
+  std::map<NodeNumber, Peer> peers_;
+  HomeProbe probe_;            // that of the latest round; the first ID is random
+  uint8_t probe_quorum_ = 0;   // the highest W for which its confirmation is valid
+  bool is_round_due_ = false;  // at the end of the turn
+  bool wants_clocks_ = false;  // for that round
+  uint64_t required_ms_ = 0;   // the latest time at which a reply has shown an expiration
+  uint64_t retry_us_ = 0;
+  uint64_t retry_round_ = 0;  // the latest round that was sent because nothing progressed
+  // Element k has dots that k + 2 owners were known to have. A quorum of that size need not confirm
+  // them, so an owner that lacks older data still counts.
+  std::vector<crdt::VersionVector> settled_dots_;
+  std::vector<HomeProbe> held_probes_;  // those of other owners that this vnode cannot confirm yet
+
+  VORDB_FIELDS(GateState, requests_, replies_, peers_, probe_, probe_quorum_, is_round_due_,
+               wants_clocks_, required_ms_, retry_us_, retry_round_, settled_dots_, held_probes_)
+};
+
+class QuorumGate : Component {
+ public:
+  QuorumGate(const Component& component, GateState& state) : Component(component), state_(state) {}
+
+  // ---- requests and replies
+
+  // Returns an error if too few owners are available for the read quorum.
+  std::optional<ClientError> check(const OwnerQuorums& quorums) const;
+  // Whether a request must pass await_cover() before it is executed.
+  bool needs_cover(const OwnerQuorums& quorums) const;
+  // advance() or poll() returns the request, for which needs_cover() is then false.
+  void await_cover(BucketId bucket, OwnerQuorums quorums, GatedRequest&& request);
+  // Sends a reply that reflects only durable data, once its write quorum has confirmed that data.
+  void send_reply(DelayedReply&& reply);
+  // The time up to which the expirations that replies show need no further confirmation.
+  uint64_t required_ms() const { return state_.required_ms_; }
+
+  // ---- events
+
+  // Sends the confirmed replies, and returns the requests that may be executed. Call after each
+  // commit and response.
+  std::vector<GatedRequest> advance();
+  // Sends the probes of this turn.
+  void flush();
+  // Repeats the probes if nothing has progressed, and drops reads and replies that have timed out.
+  // Returns the mutations that have, and adds to `sources` the owners whose dots this vnode lacks.
+  std::vector<GatedRequest> poll(std::vector<NodeNumber>& sources);
+  // Call before and after the roles change to those of a new partition version.
+  void update_settled_dots();
+  void restart();
+
+  void receive(const HomeProbe& probe);
+  // Returns the dots that the sender should get now, because it holds up a reply.
+  crdt::VnodeClock receive(HomeStatus&& status);
+
+ private:
+  using Wait = GateState::Wait;
+
+  template <typename Counts>
+  bool has_quorum(uint8_t size, const Counts& counts) const;
+  bool has_responded(NodeNumber node, uint64_t GateState::Peer::*round, const Wait& wait) const;
+  bool try_release(const Wait& wait, GatedRequest& request) const;
+  Wait begin_wait(BucketId bucket, OwnerQuorums quorums);
+  void raise_quorums(Wait& wait) const;
+  void request_round(bool wants_clocks);
+  crdt::VnodeClock site_clock() const;
+  crdt::VnodeClock unsettled_dots(uint8_t quorum) const;
+  void answer_held_probes();
+
+  GateState& state_;
+};
+
+}  // namespace vordb::vnode
