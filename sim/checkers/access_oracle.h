@@ -2,7 +2,6 @@
 // configurations that the shard used between the request's arrival and the response. The oracle
 // evaluates grants and required permissions with its own code, so it cannot share a bug with the
 // node. Other oracles check that a rejected write has no effect.
-// Labels such as C31 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <memory>

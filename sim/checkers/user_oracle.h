@@ -1,7 +1,6 @@
 // Checks that user accounts change only as administrators request (C30). Each entry of the
 // configuration log either leaves the accounts unchanged or applies one pending change, and a node
 // applies a change before it acknowledges it.
-// Labels such as C30 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <cstdint>

@@ -601,6 +601,12 @@ std::string SimNode::find_leak() const {
       return absl::StrCat(name_, " has ", open, " connections on a port, but counts ",
                           std::max(slots, admitted), " and ", bytes, " bytes");
   }
+  for (const Member& member : shards()[0].configuration()->members) {
+    const LinkStats link = process_->runtime->peers().stats(member.address);
+    if (link.is_connected && link.queued_bytes != 0)
+      return absl::StrCat(name_, " counts ", link.queued_bytes, " queued bytes for ",
+                          member.node_id);
+  }
   return "";
 }
 
@@ -611,7 +617,8 @@ NodeAdmin& SimNode::admin() { return process_->runtime->admin(); }
 bool SimNode::change_cluster(const ClusterChange& change) {
   if (!is_up_) return false;
   admin().change_cluster(change, [this, request = change.request](AdminOutcome outcome) {
-    host_.on_operator_response(number_, {request, std::move(outcome.error)});
+    host_.on_operator_response(number_, {request, std::move(outcome.error)},
+                               outcome.unconfirmed_members.value_or(std::vector<std::string>()));
   });
   return true;
 }

@@ -70,7 +70,8 @@ class NodeHost : public BinaryClients::Host {
   virtual void on_direct_reply(uint32_t client, uint32_t tag, const ClientReply& reply) = 0;
   // Reports that a node has counted a fallback (Telemetry::record_fallback).
   virtual void on_fallback(uint32_t node, uint64_t key_hash) = 0;
-  virtual void on_operator_response(uint32_t node, ClusterChangeReply&& reply) = 0;
+  virtual void on_operator_response(uint32_t node, ClusterChangeReply&& reply,
+                                    const std::vector<std::string>& unconfirmed_members) = 0;
   // Reports that the node has reached a crash point (a step at which crashes are injected).
   virtual void on_crash_point(uint32_t node, CrashPoint point) = 0;
   // The knobs (internal tuning constants) for a process that is starting now.

@@ -1,7 +1,6 @@
 // Simulated clocks. A node's wall clock starts at a fixed date, drifts by parts per million, and
 // may be stepped in either direction at any time. Its monotonic clock only drifts. All arithmetic
 // is integer, so results are the same on every platform.
-// Labels such as C33 refer to rules in docs/internals/membership.md.
 #pragma once
 
 #include <algorithm>

@@ -25,7 +25,7 @@
 
 namespace vordb::sim {
 
-// The settings of the fixed-rate write load (sim/world/open_loop_load.h).
+// The settings of the fixed-rate write load (sim/workload/loads/open_loop_load.h).
 struct OpenLoopPlan {
   // The disturbance from which the cluster must recover.
   enum class Trigger : uint8_t { kPause, kSpike, kOutage };
@@ -43,7 +43,7 @@ struct OpenLoopPlan {
                spike_factor, recovery_ms)
 };
 
-// The settings of the Redis clients (sim/world/redis_load.h).
+// The settings of the Redis clients (sim/workload/loads/redis_load.h).
 struct RedisPlan {
   uint32_t clients = 0;
   uint32_t activity_per_million = 500'000;  // the chance that an idle client acts, every 5 ms

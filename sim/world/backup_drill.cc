@@ -100,7 +100,11 @@ void BackupDrill::start() {
     while (!run("bucket create", [this] { return create_bucket(); })) {
       if (is_winding_down_) return;
     }
-    tool_.sleep_ms(choices().below(Decision::kThinkTime, scenario_.duration_ms / 2));
+    // Keys that are written during a partition differ between the replicas when the dump begins.
+    const bool awaits_partition = choices().chance(Decision::kOperation, 500'000);
+    const uint64_t delay_ms = choices().below(Decision::kThinkTime, scenario_.duration_ms / 2);
+    tool_.await(awaits_partition ? scenario_.duration_ms * 3 / 4 : delay_ms,
+                [&] { return awaits_partition && is_site_partitioned(); });
     write_keys();
     for (bool resumes = false; !is_winding_down_ && !dump(resumes);)
       resumes = !resumes && is_resumable_ && tool_.exists(StagedOutput::partial_path(kDumpFile));
@@ -127,6 +131,16 @@ bool BackupDrill::run(const std::string& name, const std::function<bool()>& comm
     if (tool_.try_command(name, command)) return true;
   }
   tool_.sleep_ms(kDrillPauseMs);
+  return false;
+}
+
+bool BackupDrill::is_site_partitioned() const {
+  const uint32_t sites = scenario_.workload.sites;
+  for (uint32_t from = site_; from < host_.links().machine_count(); from += sites) {
+    for (uint32_t to = site_; to < host_.links().machine_count(); to += sites) {
+      if (!host_.links().is_connected(from, to)) return true;
+    }
+  }
   return false;
 }
 

@@ -44,6 +44,7 @@ class BackupDrill {
   // Runs the command through a random node of `site_`.
   bool run(const std::string& name, const std::function<bool()>& command,
            bool may_interrupt = false);
+  bool is_site_partitioned() const;
   bool create_bucket();
   std::vector<pb::Request> plan_key(uint32_t number);
   void write_keys();

@@ -1,7 +1,6 @@
 // Checks whether a cluster has settled and converged (I2) by inspecting the nodes' configurations
 // and disks directly. Each why_not_ function returns the reason why its condition does not hold, or
 // an empty string if it holds.
-// Labels such as I2 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <memory>
@@ -11,7 +10,7 @@
 
 #include "core/cluster/config/configuration.h"
 #include "sim/machine/node.h"
-#include "sim/world/fault_budget.h"
+#include "sim/scenario/fault_budget.h"
 
 namespace vordb::sim {
 

@@ -5,7 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "sim/world/subscribers.h"
+#include "sim/workload/loads/subscribers.h"
 
 namespace vordb::sim {
 

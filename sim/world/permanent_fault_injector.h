@@ -4,7 +4,6 @@
 // growing queue. See TigerBeetle's "Simulation Testing For Liveness" (2023).
 //
 // docs/testing/fault-model.md lists the requests that may fail although their quorum is healthy.
-// Labels such as I10 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>

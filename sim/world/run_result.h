@@ -15,7 +15,7 @@
 #include "sim/random/fault_point_injector.h"
 #include "sim/scenario/scripted_step.h"
 #include "sim/workload/client.h"
-#include "sim/world/call_stats.h"
+#include "sim/workload/loads/call_stats.h"
 #include "sim/world/fault_injector.h"
 #include "sim/world/sim_operator.h"
 #include "sim/world/site_monitor.h"

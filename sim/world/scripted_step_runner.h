@@ -18,7 +18,7 @@
 #include "sim/checkers/findings.h"
 #include "sim/machine/http_clients.h"
 #include "sim/scenario/scenario.h"
-#include "sim/world/application.h"
+#include "sim/workload/loads/application.h"
 #include "sim/world/fault_injector.h"
 
 namespace vordb::sim {

@@ -18,8 +18,8 @@
 #include "sim/machine/node.h"
 #include "sim/random/chooser.h"
 #include "sim/random/fault_kinds.h"
+#include "sim/scenario/fault_budget.h"
 #include "sim/scenario/scenario.h"
-#include "sim/world/fault_budget.h"
 
 namespace vordb {
 struct ClusterChangeReply;

@@ -6,22 +6,6 @@
 
 namespace vordb::sim {
 
-void DurationSamples::add(uint64_t duration_us) {
-  uint64_t unit = 1;
-  while (duration_us / unit >= 1000) unit *= 10;
-  ++counts_[duration_us / unit * unit];
-  ++count_;
-}
-
-uint64_t DurationSamples::percentile_us(uint64_t percent) const {
-  uint64_t seen = 0;
-  for (const auto& [duration_us, count] : counts_) {
-    seen += count;
-    if (seen * 100 >= count_ * percent) return duration_us;
-  }
-  return 0;
-}
-
 SiteMonitor::SiteMonitor(const Scenario& scenario) : scenario_(scenario) {
   uint64_t round_trip_ms = 0;
   for (const WanLink& link : scenario.sites.links)

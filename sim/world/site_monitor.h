@@ -8,23 +8,11 @@
 #include <vector>
 
 #include "sim/checkers/findings.h"
+#include "sim/machine/fault_host.h"
 #include "sim/scenario/scenario.h"
-#include "sim/world/fault_injector.h"
+#include "sim/workload/loads/call_stats.h"
 
 namespace vordb::sim {
-
-// Durations, rounded down to three significant digits.
-class DurationSamples {
- public:
-  void add(uint64_t duration_us);
-  // Returns 0 if there are no samples.
-  uint64_t percentile_us(uint64_t percent) const;
-  uint64_t count() const { return count_; }
-
- private:
-  std::map<uint64_t, uint64_t> counts_;
-  uint64_t count_ = 0;
-};
 
 struct SiteStats {
   struct Latency {

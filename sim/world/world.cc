@@ -390,10 +390,12 @@ void World::on_handover(uint32_t node, const std::optional<ClientError>& error) 
   }
 }
 
-void World::on_operator_response(uint32_t node, ClusterChangeReply&& reply) {
+void World::on_operator_response(uint32_t node, ClusterChangeReply&& reply,
+                                 const std::vector<std::string>& unconfirmed_members) {
   if (reply.request >= BucketChangeLoad::kFirstRequestId)
     return bucket_changes_.record_command_reply(reply);
-  if (reply.request >= kFirstUserRequest) return on_user_change_response(node, reply);
+  if (reply.request >= kFirstUserRequest)
+    return on_user_change_response(node, reply, unconfirmed_members);
   Event event;
   event.kind = EventKind::kOperator;
   event.actor = node;
@@ -1202,7 +1204,8 @@ void World::change_users() {
 }
 
 // Checked immediately, because a little later every shard would have caught up anyway.
-void World::on_user_change_response(uint32_t node, const ClusterChangeReply& reply) {
+void World::on_user_change_response(uint32_t node, const ClusterChangeReply& reply,
+                                    const std::vector<std::string>& unconfirmed_members) {
   trace_operator(absl::StrCat("user change ", reply.request - kFirstUserRequest, ": ",
                               reply.error ? reply.error->message : "ok"));
   if (!owed().has_unique_members) return findings_.record_excuse(Property::kUserChangesConsistent);
@@ -1210,6 +1213,15 @@ void World::on_user_change_response(uint32_t node, const ClusterChangeReply& rep
   for (const Shard& shard : machine(node).shards()) {
     user_oracle_.on_configuration(*shard.configuration(), findings_);
     in_use = std::min(in_use, shard.configuration()->epoch);
+  }
+  for (const Member& member : machine(node).shards()[0].configuration()->members) {
+    const auto index = parse_node_name(member.node_id, node_count());
+    if (!index || member.status == MemberStatus::kRemoved || !machine(*index).is_up() ||
+        std::ranges::count(unconfirmed_members, member.node_id) != 0)
+      continue;
+    const Shard& shard = machine(*index).shards()[0];
+    if (shard.node() == member.node && shard.is_ready())
+      in_use = std::min(in_use, shard.configuration()->epoch);
   }
   user_oracle_.on_response(reply, in_use, findings_);
 }

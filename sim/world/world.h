@@ -157,7 +157,8 @@ class World : public ClientHost,
   }
   void on_handover(uint32_t node, const std::optional<ClientError>& error) override;
   void on_fallback(uint32_t node, uint64_t key_hash) override;
-  void on_operator_response(uint32_t node, ClusterChangeReply&& reply) override;
+  void on_operator_response(uint32_t node, ClusterChangeReply&& reply,
+                            const std::vector<std::string>& unconfirmed_members) override;
   void on_crash_point(uint32_t node, CrashPoint point) override {
     faults_->on_crash_point(node, point);
   }
@@ -240,7 +241,8 @@ class World : public ClientHost,
   }
   bool is_single_node() const { return machines_.size() == 1; }
   void change_users();
-  void on_user_change_response(uint32_t node, const ClusterChangeReply& reply);
+  void on_user_change_response(uint32_t node, const ClusterChangeReply& reply,
+                               const std::vector<std::string>& unconfirmed_members);
   bool may_have_delayed_requests() const;
   bool poll_bootstrap_faults();
   // Returns the property that the last phase is waiting for, and the reason; empty if it is done.

@@ -30,8 +30,10 @@ constexpr uint64_t kStoredLagPrecisionUs = 5'000'000;
 
 constexpr uint64_t kSlowDiskUs = 1'500'000;
 constexpr uint64_t kStalledDiskUs = 5'500'000;
+constexpr uint64_t kProbeIntervalUs = 1'000'000;  // a node counts a burst of probes as one
 constexpr uint64_t kRegularProbesUs = 30'000'000;
 constexpr uint64_t kDrainNoticeUs = 100'000;
+constexpr uint64_t kCatchUpUs = 5'000'000;
 
 bool has_corrupt_vnodes(const SimNode& node) {
   return std::ranges::any_of(node.shards(),
@@ -75,8 +77,13 @@ void World::poll_reports() {
       probe_readiness(index, scenario_.workload.sites > 1 && machines_[index].ready_us != 0);
   }
   const uint32_t asked = machines[choices.below(Decision::kNode, machines.size())];
-  const bool is_awaited =
-      is_final ? safe_us_ < phase_since_us_ : obeys_health_ && !is_restart_safe();
+  // A member that has just restarted may lack writes.
+  const bool has_restarted = std::ranges::any_of(machines, [&](uint32_t index) {
+    return node(index).boot_count() > 1 && machines_[index].last_boot_us > safe_us_ &&
+           machines_[index].last_boot_us + kCatchUpUs > now_us_;
+  });
+  const bool is_awaited = is_final ? safe_us_ < phase_since_us_
+                                   : has_restarted || (obeys_health_ && !is_restart_safe());
   if (!(is_awaited || (!is_final && choices.chance(Decision::kInjectFault, kPollPerMillion))) ||
       !node(asked).is_up() || !sim_operator_->accepts_clients(asked) ||
       http_.is_waiting_for(node(asked), kHealthPath))
@@ -125,7 +132,9 @@ void World::probe_readiness(uint32_t index, bool limits_lag) {
               findings_.record_check(Property::kReadyServes, was_stopping);
               if (result.status != 200) return;
               std::deque<uint64_t>& probes_us = machines_[index].probes_us;
-              if (!node(index).is_stopping()) probes_us.push_back(sent_us);
+              if (!node(index).is_stopping() &&
+                  (probes_us.empty() || probes_us.back() + kProbeIntervalUs <= sent_us))
+                probes_us.push_back(sent_us);
               if (probes_us.size() > 3) probes_us.pop_front();
               const char* const problem =
                   was_stopping ? "shuts down"
@@ -320,6 +329,11 @@ void World::check_members(uint32_t asked, uint64_t sent_us, const std::string& b
                 wrong_time_until_us_, fault_delays_end_us_}) < recovered_us &&
       fault_history_.lost_disks == 0 && !faults_->had_fault_since(recovered_us) &&
       !was_paused_since(recovered_us, [](const SimNode&) { return true; });
+  // Pings wait in the queue of a saturated link.
+  const auto is_saturated = [&](uint32_t a, uint32_t b) {
+    return a != b && std::max(links_->congested_until_us(a, b), links_->congested_until_us(b, a)) >
+                         recovered_us;
+  };
   for (const auto& member : report["members"]) {
     const auto index = parse_node_name(member["node_id"], node_count());
     if (!index || sim_operator_->has_clone() || node(asked).paused_until_us() > since_us) continue;
@@ -333,8 +347,9 @@ void World::check_members(uint32_t asked, uint64_t sent_us, const std::string& b
       if (is_healthy || has_lasting_problem()) continue;
     } else if (member["connected"] || member["status"] != "up" || !is_calm ||
                !is_serving_member(*index) || !is_serving_member(asked) ||
-               machines_[*index].last_boot_us > recovered_us ||
-               member["address"] != node(*index).options().address) {
+               node(*index).is_stopping() || machines_[*index].last_boot_us > recovered_us ||
+               member["address"] != node(*index).options().address ||
+               is_saturated(site_of(asked), site_of(*index))) {
       continue;
     }
     findings_.record_violation(

@@ -1,4 +1,4 @@
-#include "sim/world/fault_budget.h"
+#include "sim/scenario/fault_budget.h"
 
 #include <algorithm>
 #include <map>

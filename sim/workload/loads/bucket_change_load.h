@@ -14,9 +14,9 @@
 #include "core/api/client_api.h"
 #include "core/api/messages.h"
 #include "sim/checkers/findings.h"
+#include "sim/machine/fault_host.h"
 #include "sim/random/chooser.h"
 #include "sim/scenario/scenario.h"
-#include "sim/world/fault_injector.h"
 
 namespace vordb::sim {
 

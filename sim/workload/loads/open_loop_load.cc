@@ -1,4 +1,4 @@
-#include "sim/world/open_loop_load.h"
+#include "sim/workload/loads/open_loop_load.h"
 
 #include <algorithm>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "sim/world/bucket_change_load.h"
+#include "sim/workload/loads/bucket_change_load.h"
 
 #include <algorithm>
 #include <set>

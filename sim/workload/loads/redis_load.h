@@ -22,13 +22,13 @@
 #include "sim/checkers/findings.h"
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/redis_oracle.h"
+#include "sim/machine/fault_host.h"
+#include "sim/scenario/fault_budget.h"
 #include "sim/scenario/scenario.h"
+#include "sim/workload/loads/application.h"
+#include "sim/workload/loads/contended_keys.h"
+#include "sim/workload/loads/subscribers.h"
 #include "sim/workload/redis_commands.h"
-#include "sim/world/application.h"
-#include "sim/world/contended_keys.h"
-#include "sim/world/fault_budget.h"
-#include "sim/world/fault_injector.h"
-#include "sim/world/subscribers.h"
 
 namespace vordb::sim {
 

@@ -5,7 +5,6 @@
 //
 // The load has its own bucket, because the consistency checkers of the closed-loop clients cannot
 // handle thousands of concurrent operations on one key.
-// Labels such as I8 refer to rules in docs/internals/replication.md.
 #pragma once
 
 #include <cstdint>
@@ -17,8 +16,8 @@
 #include "sim/checkers/call.h"
 #include "sim/checkers/findings.h"
 #include "sim/checkers/workload_keyspace.h"
+#include "sim/machine/fault_host.h"
 #include "sim/scenario/scenario.h"
-#include "sim/world/fault_injector.h"
 
 namespace vordb::sim {
 

@@ -1,4 +1,4 @@
-#include "sim/world/redis_load.h"
+#include "sim/workload/loads/redis_load.h"
 
 #include <algorithm>
 #include <utility>

@@ -7,9 +7,34 @@
 #include <optional>
 #include <string>
 
-#include "sim/world/site_monitor.h"
-
 namespace vordb::sim {
+
+// Durations, rounded down to three significant digits.
+class DurationSamples {
+ public:
+  void add(uint64_t duration_us) {
+    uint64_t unit = 1;
+    while (duration_us / unit >= 1000) unit *= 10;
+    ++counts_[duration_us / unit * unit];
+    ++count_;
+  }
+
+  // Returns 0 if there are no samples.
+  uint64_t percentile_us(uint64_t percent) const {
+    uint64_t seen = 0;
+    for (const auto& [duration_us, count] : counts_) {
+      seen += count;
+      if (seen * 100 >= count_ * percent) return duration_us;
+    }
+    return 0;
+  }
+
+  uint64_t count() const { return count_; }
+
+ private:
+  std::map<uint64_t, uint64_t> counts_;
+  uint64_t count_ = 0;
+};
 
 struct CallStats {
   uint64_t calls = 0;

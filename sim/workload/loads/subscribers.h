@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "sim/checkers/redis_model.h"
-#include "sim/world/fault_injector.h"
+#include "sim/machine/fault_host.h"
 
 namespace vordb::sim {
 
@@ -43,6 +43,8 @@ class Subscribers {
     bool is_reading = true;
     std::map<Publisher, uint64_t> last_received = {};
     std::set<uint64_t> missing = {};  // acknowledged, but not received
+    ptrdiff_t removed_members = 0;    // in the configuration of its node
+    uint64_t last_removal_ms = 0;
   };
 
   void subscribe(SimNode& node, const ChoiceStream& choices, Findings& findings);

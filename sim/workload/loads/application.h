@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "sim/checkers/anomaly_finder.h"
+#include "sim/machine/fault_host.h"
 #include "sim/scenario/scenario.h"
-#include "sim/world/call_stats.h"
-#include "sim/world/fault_injector.h"
+#include "sim/workload/loads/call_stats.h"
 
 namespace vordb::sim {
 

@@ -1,4 +1,4 @@
-#include "sim/world/contended_keys.h"
+#include "sim/workload/loads/contended_keys.h"
 
 #include <algorithm>
 #include <utility>

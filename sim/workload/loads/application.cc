@@ -1,4 +1,4 @@
-#include "sim/world/application.h"
+#include "sim/workload/loads/application.h"
 
 #include <algorithm>
 #include <deque>
@@ -12,7 +12,7 @@
 #include "core/types/redis/commands/resp.h"
 #include "sim/checkers/redis_oracle.h"
 #include "sim/random/printable.h"
-#include "sim/world/subscribers.h"
+#include "sim/workload/loads/subscribers.h"
 
 namespace vordb::sim {
 

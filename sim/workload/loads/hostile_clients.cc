@@ -1,4 +1,4 @@
-#include "sim/world/hostile_clients.h"
+#include "sim/workload/loads/hostile_clients.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,7 +7,7 @@
 #include "core/base/big_endian.h"
 #include "proto/client.pb.h"
 #include "sim/machine/http_clients.h"
-#include "sim/world/subscribers.h"
+#include "sim/workload/loads/subscribers.h"
 
 namespace vordb::sim {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "sim/machine/fault_host.h"
 #include "sim/workload/user_workload.h"
-#include "sim/world/fault_injector.h"
 
 namespace vordb::sim {
 

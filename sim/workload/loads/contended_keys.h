@@ -4,7 +4,6 @@
 // A key is excused from the moment that a node counts a fallback for it. The checks resume once its
 // home must have fetched the writes of all peers again, which is after the home has restarted or
 // changed. The loss of one of its writes with a disk ends its checks.
-// Labels such as H6 refer to rules in docs/internals/homes.md.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +15,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "sim/checkers/redis_history.h"
-#include "sim/world/fault_injector.h"
+#include "sim/machine/fault_host.h"
 
 namespace vordb::sim {
 

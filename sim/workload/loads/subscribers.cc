@@ -1,4 +1,4 @@
-#include "sim/world/subscribers.h"
+#include "sim/workload/loads/subscribers.h"
 
 #include <algorithm>
 
@@ -33,6 +33,12 @@ void Subscribers::step(FaultHost& host, Chooser& chooser, bool is_loading, Findi
   }
   for (auto& [machine, subscriber] : subscribers_) {
     subscriber.may_miss |= host.links().is_wan_congested();
+    if (const SimNode& node = host.machine(machine); node.is_up()) {
+      const auto removed = std::ranges::count(node.shards()[0].configuration()->members,
+                                              MemberStatus::kRemoved, &Member::status);
+      if (std::exchange(subscriber.removed_members, removed) != removed)
+        subscriber.last_removal_ms = host.machine(machine).time().true_ms();
+    }
     const bool toggles =
         is_loading ? chooser.stream(StreamKind::kSubscribers, machine)
                          .chance(Decision::kStallReader, subscriber.is_reading ? 500 : 10'000)
@@ -137,10 +143,13 @@ void Subscribers::on_message(uint32_t machine, uint64_t number, Findings& findin
 }
 
 void Subscribers::check_at_end(FaultHost& host, Findings& findings) {
+  // A node gives a member that has left this long to end its stream of publications.
+  constexpr uint64_t kRemovalNoticeMs = 2'500;
   for (const auto& [machine, subscriber] : std::exchange(subscribers_, {})) {
     // Messages may still wait in the queue of a link.
     if (subscriber.missing.empty() || host.links().is_wan_congested() ||
-        host.machine(machine).start_id() != subscriber.start_id)
+        host.machine(machine).start_id() != subscriber.start_id ||
+        host.machine(machine).time().true_ms() < subscriber.last_removal_ms + kRemovalNoticeMs)
       continue;
     const uint64_t number = *subscriber.missing.begin();
     findings.record_violation(Property::kRedisPublishOrder,
