@@ -285,9 +285,16 @@ void Broadcaster::check_processes(Turn& turn) {
   }
 }
 
-// A failed process may never be replaced.
+// A failed process may never be replaced. One that is removed may have published while it was
+// unreachable, even if this node has never seen it or has reported its absence before.
 void Broadcaster::check_absences(Turn& turn) {
+  for (const NodeNumber node : other_members(turn)) processes_[node].was_member = true;
   for (auto& [node, process] : processes_) {
+    if (!turn.configuration.is_member(node) && std::exchange(process.was_member, false) &&
+        node != turn.node) {
+      process.was_available = true;
+      process.absent_ticks = 0;
+    }
     if (turn.configuration.is_member(node) && turn.peers.is_available(node)) {
       process.was_available |= turn.service == ServiceLevel::kNormal;
       process.absent_ticks = 0;

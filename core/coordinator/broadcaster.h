@@ -62,9 +62,10 @@ class Broadcaster {
   struct Process {
     uint64_t start_id = 0;
     bool was_available = false;  // since this node has started
+    bool was_member = false;     // at the last tick
     bool has_ended = false;      // its stream
     uint32_t absent_ticks = 0;   // ticks are not counted while this node is paused
-    VORDB_FIELDS(Process, start_id, was_available, has_ended, absent_ticks)
+    VORDB_FIELDS(Process, start_id, was_available, was_member, has_ended, absent_ticks)
   };
   struct End {
     uint64_t deadline_us = 0;
