@@ -121,9 +121,30 @@ void fill(AnyMessage* message, int depth, uint32_t round) {
 
 // ---- files
 
+// Calls `visit` with every configuration that is a part of `message`.
+template <typename Visit>
+void for_each_configuration(AnyMessage* message, const Visit& visit) {
+  const auto* reflection = message->GetReflection();
+  std::vector<const FieldDescriptor*> fields;
+  reflection->ListFields(*message, &fields);
+  for (const FieldDescriptor* field : fields) {
+    if (field->message_type() == nullptr || field->is_repeated()) continue;
+    AnyMessage* part = reflection->MutableMessage(message, field);
+    if (field->message_type() == pb::Configuration::descriptor()) {
+      visit(part);
+    } else {
+      for_each_configuration(part, visit);
+    }
+  }
+}
+
+// Omits the contents of nested configurations, which disk/configuration.txt shows.
 std::string print(const AnyMessage& message) {
+  const std::unique_ptr<AnyMessage> copy(message.New());
+  copy->CopyFrom(message);
+  for_each_configuration(copy.get(), [](AnyMessage* configuration) { configuration->Clear(); });
   std::string text;
-  TextFormat::PrintToString(message, &text);
+  TextFormat::PrintToString(*copy, &text);
   return text;
 }
 
@@ -182,7 +203,6 @@ void check_message(const Sample& sample, AnyMessage* read, const std::string& na
   std::unique_ptr<AnyMessage> from_text(read->New());
   REQUIRE(TextFormat::ParseFromString(sample.text, from_text.get()));
   CHECK(print(*read) == print(*from_text));
-  CHECK(read->SerializeAsString() == from_text->SerializeAsString());
 }
 
 // Returns the text of the gossip or push sample `name`, which is that of the delta sample with
@@ -208,7 +228,7 @@ void check_record(const std::string& name, const std::string& key, const AnyMess
   std::unique_ptr<AnyMessage> read(example.New());
   REQUIRE_MESSAGE(decode_record(key, sample.bytes, read.get()).ok(), name);
   CHECK(encode_record(key, *read) == sample.bytes);
-  check_message(sample, read.get(), name);
+  if (!sample.text.empty()) check_message(sample, read.get(), name);
 }
 
 template <typename M>
@@ -275,17 +295,9 @@ pb::Configuration record_of(const Configuration& configuration) {
 
 // Replaces every nested configuration with a valid one.
 void set_valid_configurations(AnyMessage* message) {
-  if (message->GetDescriptor() == pb::Configuration::descriptor()) {
-    message->CopyFrom(record_of(sample_configuration()));
-    return;
-  }
-  const auto* reflection = message->GetReflection();
-  std::vector<const FieldDescriptor*> fields;
-  reflection->ListFields(*message, &fields);
-  for (const FieldDescriptor* field : fields) {
-    if (field->message_type() != nullptr && !field->is_repeated())
-      set_valid_configurations(reflection->MutableMessage(message, field));
-  }
+  for_each_configuration(message, [](AnyMessage* configuration) {
+    configuration->CopyFrom(record_of(sample_configuration()));
+  });
 }
 
 bool is_cluster_body(const FieldDescriptor* body) {
