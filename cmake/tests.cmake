@@ -69,6 +69,15 @@ function(vordb_system_test name)
   set_tests_properties("server: ${name}" PROPERTIES LABELS server ENVIRONMENT "${environment}")
 endfunction()
 
+# Checks that the tests, laws and models in the headers of the mutants exist, so that a rename is
+# noticed before the nightly run.
+function(vordb_mutant_headers_test)
+  find_program(VORDB_PYTHON python3 HINTS /usr/bin)
+  add_test(NAME "properties: mutants: every check named in a header exists"
+    COMMAND "${VORDB_PYTHON}" -B "${CMAKE_SOURCE_DIR}/scripts/mutants.py"
+            --check-headers "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+endfunction()
+
 function(vordb_fuzzer)
   if(NOT VORDB_SANITIZE MATCHES fuzzer)
     return()

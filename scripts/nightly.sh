@@ -159,9 +159,7 @@ step_many() {
 
 # Every patch must apply, and every check in its header must kill it. An interrupted step resumes.
 step_mutants() {
-  build release vordb-sim &&
-    limited 28800 build/release/bin/vordb-sim mutants --all-checks --jobs "$jobs" \
-      -o "$out/mutants.json"
+  limited 28800 scripts/mutants.py --all-checks --jobs "$jobs" -o "$out/mutants.json"
 }
 
 # Opens the HTML report in a browser.

@@ -13,7 +13,6 @@
 //   vordb-sim report small.rec -o small.html
 //   vordb-sim promote small.rec -o scenarios/golden/cut.txt
 //   vordb-sim explore write-read
-//   vordb-sim mutants
 //   vordb-sim settings
 //
 // Exit status: 0 pass, 1 violation, 2 invalid arguments or a run that could not be executed,
@@ -32,9 +31,8 @@ int main(int argc, char** argv) {
   provenance = {vordb::server::version(), "vordb-sim"};
   for (int i = 1; i < argc; ++i) provenance.command += " " + shell_quote(argv[i]);
   CommandLine line("Run VorDB nodes in a deterministic simulation and check their behavior.");
-  for (const auto add :
-       {add_run, add_serve, add_swarm, add_replay, add_shrink, add_debug, add_blame, add_export,
-        add_report, add_promote, add_explore, add_mutants, add_settings})
+  for (const auto add : {add_run, add_serve, add_swarm, add_replay, add_shrink, add_debug,
+                         add_blame, add_export, add_report, add_promote, add_explore, add_settings})
     add(line);
   return line.run(argc, argv);
 }

@@ -14,7 +14,6 @@ void add_debug(CommandLine& line);
 void add_explore(CommandLine& line);
 void add_export(CommandLine& line);
 void add_blame(CommandLine& line);
-void add_mutants(CommandLine& line);
 void add_promote(CommandLine& line);
 void add_report(CommandLine& line);
 void add_settings(CommandLine& line);

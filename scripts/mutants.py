@@ -1,0 +1,265 @@
+#!/usr/bin/env python3
+"""Builds each mutant of scenarios/mutants and runs the checks that must kill it.
+
+docs/testing/mutants.md describes the patch format, the verdicts and the exit codes.
+"""
+
+import argparse
+import fcntl
+import hashlib
+import json
+import pathlib
+import re
+import shutil
+import statistics
+import subprocess
+import sys
+import time
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+WORK = ROOT / "build/mutants"
+COPY = WORK / "source"
+BUILD = COPY / "build/mutants"
+TEST_PROGRAMS = ("core_test", "sim_test", "properties_test")
+HISTORIES_FILTER = "histories of three owners: long run *"
+CHECK_ORDER = (*TEST_PROGRAMS, "proofs", "explore", "walks", "histories", "scenario")  # by cost
+MAX_HISTORIES = 20_000
+MAX_MEDIAN_SEEDS = 100
+MAX_OTHER_VIOLATIONS = 20
+CHECK_TIMEOUT_SECONDS = 1800
+
+
+class Inconclusive(Exception):
+    """A patch is malformed or does not build, or a check has failed for another reason."""
+
+
+def run(*argv, cwd=ROOT, timeout=None):
+    return subprocess.run([str(word) for word in argv], cwd=cwd, timeout=timeout, check=False,
+                          capture_output=True, text=True, errors="replace")
+
+
+def require(*argv, cwd=ROOT):
+    result = run(*argv, cwd=cwd)
+    if result.returncode != 0:
+        lines = (result.stdout + result.stderr).splitlines()
+        raise Inconclusive(next((line for line in lines if "error" in line), f"{argv[0]} failed"))
+    return result.stdout
+
+
+class Mutant:
+    def __init__(self, path):
+        self.name, self.path, text = path.stem, path, path.read_text()
+        self.hash = hashlib.sha256(text.encode()).hexdigest()
+        self.files = re.findall(r"^\+\+\+ b/(\S+)", text, re.M)
+        self.checks, self.properties = [], []
+        headers = [line.partition(": ")[::2] for line in text.split("\ndiff ")[0].splitlines()]
+        for name, value in headers:
+            kind, _, rest = value.partition(" ")
+            if name == "Check" and kind in CHECK_ORDER[:-2] and rest:
+                self.checks.append((kind, rest))
+            elif name == "Scenario" or (name == "Histories" and kind != "none,"):
+                self.checks.append((name.lower(), value))
+            elif name == "Property":
+                self.properties = value.split(", ")
+            elif name not in ("Rule", "Histories"):
+                raise Inconclusive(f"{self.name}: invalid header \"{name}: {value}\"")
+        names = dict(headers)
+        if not (self.files and self.checks and "Rule" in names) or ("Scenario" in names) != ("Property" in names):
+            raise Inconclusive(f"{self.name}: a patch needs a Rule, a check and a diff; Scenario needs Property")
+        self.checks.sort(key=lambda check: CHECK_ORDER.index(check[0]))
+
+
+def command_of(kind, text, jobs, history=None):
+    """Returns the environment, the program and the arguments of any check but a scenario."""
+    if kind == "proofs":
+        return [], "vordb-proofs", [text]
+    if kind == "explore":
+        return [], "vordb-sim", ["explore", text, "--jobs", jobs]
+    if kind == "walks":
+        model, count = text.split()
+        return ["VORDB_WALK=1", f"VORDB_WALKS={count}"], "sim_test", [f"--test-case=* {model}:*"]
+    if kind == "histories":
+        return ([f"VORDB_HISTORY_PROFILE={text}", f"VORDB_HISTORY_SEED={history or 1}",
+                 f"VORDB_HISTORIES={1 if history else MAX_HISTORIES}"], "sim_test", [f"--test-case={HISTORIES_FILTER}"])
+    return [], kind, [f"--test-case={text}"]
+
+
+def find_unknown_name(mutant, kind, text, bin_dir):
+    """Returns a name in the check that the programs or the sources do not know, or None."""
+    def is_defined(name, directory):
+        return any(f'"{name}"' in path.read_text() for path in (ROOT / directory).glob("*.cc"))
+
+    name = text.split()[0]
+    if kind == "scenario":
+        if name != "random" and not (ROOT / f"scenarios/{name}.json").exists():
+            return name
+        return next((p for p in mutant.properties if p != "abort" and not is_defined(p, "sim/checkers")), None)
+    if kind == "proofs":
+        return None if f"\n{name} " in "\n" + require(bin_dir / "vordb-proofs", "--list") else name
+    if kind in ("explore", "histories"):
+        return None if is_defined(name, f"sim/{kind}") else name
+    _, program, arguments = command_of(kind, text, 1)
+    return text if require(bin_dir / program, "--count", "--no-skip", *arguments).endswith(": 0\n") else None
+
+
+class Runner:
+    """Builds mutants in a copy of the source tree, and compares them with the unmodified programs."""
+
+    def __init__(self, options):
+        self.options, self.baselines = options, set()
+        names = set(require("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0"))
+        digest = hashlib.sha256()
+        for name in sorted(name for name in names if (ROOT / name).is_file()):
+            contents = self.restore(name)
+            if re.search(r"\.(cc|h|proto|cmake|json)$|^CMake", name):
+                digest.update(name.encode() + contents)
+        self.source_hash = digest.hexdigest()
+        for directory in (path for path in COPY.iterdir() if path.name not in ("build", ".git")):
+            for path in directory.rglob("*"):
+                if path.is_file() and not (ROOT / path.relative_to(COPY)).exists():
+                    path.unlink()
+        require("git", "init", "--quiet", cwd=COPY)  # `git apply` would use the outer repository
+        require("cmake", "--preset", "mutants", cwd=COPY)
+
+    @staticmethod
+    def restore(name):
+        """Unchanged files keep their modification times and are not recompiled."""
+        contents, target = (ROOT / name).read_bytes(), COPY / name
+        if not target.exists() or target.read_bytes() != contents:
+            target.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / name, target)
+        return contents
+
+    def build(self, mutant, program):
+        if program not in self.baselines:
+            require("ninja", "-C", BUILD, "-j", self.options.jobs, program)
+            shutil.copy(BUILD / "bin" / program, WORK / program)
+            self.baselines.add(program)
+        try:
+            require("git", "apply", mutant.path, cwd=COPY)
+            require("ninja", "-C", BUILD, "-j", self.options.jobs, program)
+        finally:
+            for name in mutant.files:
+                self.restore(name)
+        return BUILD / "bin" / program, WORK / program
+
+    def run_check(self, mutant, kind, text):
+        """Returns the verdict, a description, and the number of seeds that a kill has needed."""
+        if kind == "scenario":
+            return self.search_seeds(mutant, *text.split())
+        environment, program, arguments = command_of(kind, text, self.options.jobs)
+        mutated, baseline = self.build(mutant, program)
+        result = run("env", *environment, mutated, *arguments, timeout=CHECK_TIMEOUT_SECONDS)
+        if result.returncode == 0:
+            return "survived", "passes with the mutant", 0
+        if result.returncode > 1:
+            raise Inconclusive(f"exit code {result.returncode}: {result.stderr[:200]}")
+        history = re.search(r" seed := (\d+)", result.stdout) if kind == "histories" else None
+        environment, _, arguments = command_of(kind, text, self.options.jobs, history and history[1])
+        if run("env", *environment, baseline, *arguments, timeout=CHECK_TIMEOUT_SECONDS).returncode != 0:
+            raise Inconclusive("the check also fails without the mutant")
+        return "killed", f"seed {history[1]}" if history else "fails", 0
+
+    def search_seeds(self, mutant, name, *settings):
+        mutated, baseline = self.build(mutant, "vordb-sim")
+        scenario = ["--random" if name == "random" else f"scenarios/{name}.json"]
+        scenario += [word for setting in settings for word in ("--set", setting)]
+        deadline = time.monotonic() + self.options.seconds
+        first, batch, others = self.options.first_seed, self.options.jobs, []
+        while len(others) < MAX_OTHER_VIOLATIONS and time.monotonic() < deadline:
+            result = run(mutated, "swarm", *scenario, "--seeds", f"{first}..{first + batch - 1}",
+                         "--jobs", self.options.jobs, "--keep", "", "--json", timeout=CHECK_TIMEOUT_SECONDS)
+            if not result.stdout.startswith("{"):
+                raise Inconclusive(f"exit code {result.returncode}: {result.stderr[:200]}")
+            for seed in (seed for seed in json.loads(result.stdout)["seeds"] if seed["outcome"] == "violation"):
+                violated = seed["reason"].split(":")[0]
+                violated = "abort" if "signal" in violated else violated
+                if violated not in mutant.properties:
+                    others.append(violated)
+                elif run(baseline, "run", *scenario, "--seed", seed["seed"]).returncode not in (0, 3):
+                    raise Inconclusive(f"seed {seed['seed']} also fails without the mutant")
+                else:
+                    return "killed", f"{violated}, seed {seed['seed']}", seed["seed"] - self.options.first_seed + 1
+            first, batch = first + batch, min(2 * batch, 32)  # most mutants fail within a few seeds
+        instead = f"; violated instead: {', '.join(sorted(set(others)))}" if others else ""
+        return "survived", f"no violation in the seeds {self.options.first_seed}..{first - 1}{instead}", 0
+
+    def run_mutant(self, mutant, results):
+        """Adds the missing verdicts to `results`, which has those of an earlier run."""
+        for kind, text in mutant.checks:
+            label = f"{kind} {text}"
+            if results.get(label, ["error"])[0] == "error":
+                try:
+                    results[label] = self.run_check(mutant, kind, text)
+                except (Inconclusive, subprocess.TimeoutExpired) as error:
+                    results[label] = "error", str(error), 0
+            print(f"{results[label][0]:8}  {mutant.name}: {label[:60]}: {results[label][1]}", flush=True)
+            if results[label][0] == "error" or (results[label][0] == "killed" and not self.options.all_checks):
+                return
+
+
+def run_mutants(mutants, options):
+    COPY.mkdir(parents=True, exist_ok=True)
+    lock = open(WORK / "lock", "w", encoding="ascii")
+    fcntl.flock(lock, fcntl.LOCK_EX)
+    runner, started, verdicts = Runner(options), time.monotonic(), []
+    saved = json.loads(options.out.read_text()) if options.out.exists() else {}
+    if saved.get("source_hash") != runner.source_hash:
+        saved = {"source_hash": runner.source_hash, "mutants": {}}
+    # This order minimizes recompilation.
+    mutants.sort(key=lambda mutant: (any(name.endswith(".h") for name in mutant.files), mutant.files))
+    remaining = len(mutants)
+    for mutant in mutants:
+        if time.monotonic() - started > 60 * options.minutes:
+            break
+        if options.rerun or saved["mutants"].get(mutant.name, {}).get("hash") != mutant.hash:
+            saved["mutants"][mutant.name] = {"hash": mutant.hash, "checks": {}}
+        runner.run_mutant(mutant, saved["mutants"][mutant.name]["checks"])
+        options.out.write_text(json.dumps(saved, indent=1) + "\n")
+        verdicts += saved["mutants"][mutant.name]["checks"].values()
+        remaining -= 1
+    counts = {name: sum(verdict[0] == name for verdict in verdicts) for name in ("killed", "survived", "error")}
+    median = statistics.median([verdict[2] for verdict in verdicts if verdict[2]] or [0])
+    print(f"Checks: {counts['killed']} killed, {counts['survived']} survived, {counts['error']} errors. "
+          f"Median seeds per kill: {median}. Mutants not run: {remaining}.")
+    is_slow = not options.names and not remaining and median > MAX_MEDIAN_SEEDS
+    return 2 if counts["error"] else 1 if counts["survived"] or is_slow else 3 if remaining else 0
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    option = parser.add_argument
+    option("names", nargs="*", help="select patches by name, without .patch (default: all)")
+    option("--all-checks", action="store_true", help="run every check instead of stopping at the first kill")
+    option("--rerun", action="store_true", help="discard the saved results of the selected mutants")
+    option("-o", "--out", type=pathlib.Path, default=WORK / "results.json", help="save the results here, and resume")
+    option("--jobs", type=int, default=2, help="run this many processes in parallel (default: 2)")
+    option("--minutes", type=float, default=float("inf"), help="start no further mutant after this time")
+    option("--seconds", type=float, default=300, help="limit each scenario search (default: 300)")
+    option("--first-seed", type=int, help="start scenario searches here (default: derived from the commit)")
+    option("--check-patches", action="store_true", help="check only that the patches apply")
+    option("--check-headers", type=pathlib.Path, metavar="BIN_DIR", help="check only that the named checks exist")
+    options = parser.parse_args()
+    paths = {path.stem: path for path in sorted(ROOT.glob("scenarios/mutants/*.patch"))}
+    for name in set(options.names) - set(paths):
+        parser.error(f"unknown mutant \"{name}\"; use a file name from scenarios/mutants without .patch")
+    mutants = [Mutant(paths[name]) for name in options.names or paths]
+    if options.check_patches:
+        problems = [f"{m.name} does not apply" for m in mutants if run("git", "apply", "--check", m.path).returncode]
+    elif options.check_headers:
+        problems = [f"{m.name}: unknown name \"{name}\"" for m in mutants for check in m.checks
+                    if (name := find_unknown_name(m, *check, options.check_headers))]
+    else:
+        if options.first_seed is None:
+            options.first_seed = int(require("git", "rev-parse", "HEAD")[:8], 16)
+        return run_mutants(mutants, options)
+    print("\n".join(problems + [f"{len(problems)} problems in {len(mutants)} mutants"]))
+    return 2 if problems else 0
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except Inconclusive as failure:
+        print(f"mutants: {failure}", file=sys.stderr)
+        sys.exit(2)
