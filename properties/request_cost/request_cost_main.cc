@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
 #include "core/base/message_arena.h"
 #include "core/base/tick.h"
@@ -23,6 +24,12 @@
 #include "properties/request_cost/request_cost.h"
 #include "proto/client.pb.h"
 #include "proto/peer.pb.h"
+
+#if __has_include(<valgrind/callgrind.h>)
+#include <valgrind/callgrind.h>
+#else
+#define CALLGRIND_START_INSTRUMENTATION
+#endif
 
 // The profiler selects these functions by name. They wrap the work of the node that serves the
 // clients, and the work of all other nodes.
@@ -38,6 +45,7 @@ namespace {
 constexpr uint32_t kRequestsPerTurn = 32;
 constexpr uint32_t kKeys = 1000;
 constexpr size_t kValueBytes = 100;
+constexpr char kDatabase[] = "database";
 // Simulated time for the nodes to bootstrap the cluster and exchange their initial state.
 constexpr uint64_t kWarmUpMs = 60'000;
 
@@ -160,8 +168,20 @@ class Cluster {
     run_until_idle();
   }
 
+  // On three nodes, two thirds of the Redis commands are then forwarded to the home of their key.
+  void create_database() {
+    pb::Request request;
+    request.mutable_create_bucket()->mutable_config()->set_name(kDatabase);
+    request.mutable_create_bucket()->mutable_config()->set_type("redis");
+    serve({request.SerializeAsString()}, 1);
+    advance_time(5'000);
+  }
+
   // Makes all later work of the nodes visible to the profiler.
-  void begin_measurement() { measured_ = true; }
+  void begin_measurement() {
+    measured_ = true;
+    CALLGRIND_START_INSTRUMENTATION;  // with --instr-atstart=no, the warm-up is much faster
+  }
   uint64_t responses() const { return nodes_.front()->responses(); }
   uint64_t now_us() const { return now_us_; }
 
@@ -234,11 +254,28 @@ void Node::send_to(std::string_view address, const pb::PeerMessage& message) {
   cluster_.send(address, {0, peers_.start_id}, message.SerializeAsString());
 }
 
+// Returns the words of a Redis command on `key`, or nothing if `name` is not a measured command.
+std::vector<std::string> redis_command(std::string_view name, const std::string& key) {
+  const std::string value(kValueBytes, 'v');
+  if (name == "GET" || name == "INCR") return {std::string(name), key};
+  if (name == "SET") return {"SET", key, value};
+  if (name == "SETEX") return {"SETEX", key, "3600", value};
+  if (name == "HSET") return {"HSET", key, "field", value};
+  return {};
+}
+
 std::string encode_request(std::string_view operation, uint32_t number) {
   const std::string key = "key-" + std::to_string(10000 + number);
   pb::Request request;
   request.set_request_id(number);
-  if (operation == "get") {
+  if (const std::vector<std::string> words = redis_command(operation, key); !words.empty()) {
+    request.mutable_redis()->set_bucket(kDatabase);
+    request.mutable_redis()->set_key(key);
+    std::string& commands = *request.mutable_redis()->mutable_commands();
+    absl::StrAppend(&commands, "*", words.size(), "\r\n");
+    for (const std::string& word : words)
+      absl::StrAppend(&commands, "$", word.size(), "\r\n", word, "\r\n");
+  } else if (operation == "get") {
     request.mutable_get()->set_key(key);
   } else if (operation == "put") {
     request.mutable_put()->set_key(key);
@@ -266,18 +303,22 @@ int main(int count, char** arguments) {
   const std::string operation = count >= 2 ? arguments[1] : "";
   const std::string nodes = count >= 3 ? arguments[2] : "1";
   const std::string write_quorum = count >= 4 ? arguments[3] : "1";
-  const bool is_known = operation == "get" || operation == "put" || operation == "increment" ||
-                        operation == "set_add";
+  const bool is_redis = !vordb::redis_command(operation, "").empty();
+  const bool is_known = is_redis || operation == "get" || operation == "put" ||
+                        operation == "increment" || operation == "set_add";
   if (!is_known || count > 4 || (nodes != "1" && nodes != "3") ||
       (write_quorum != "1" && write_quorum != "2")) {
     std::fprintf(stderr,
-                 "usage: vordb-request-cost get|put|increment|set_add [NODES: 1|3 [W: 1|2]]\n");
+                 "usage: vordb-request-cost get|put|increment|set_add|GET|SET|SETEX|INCR|HSET "
+                 "[NODES: 1|3 [W: 1|2]]\n");
     return 2;
   }
   const std::vector<std::string> requests = vordb::requests_of(operation);
   vordb::Cluster cluster(nodes == "3" ? 3 : 1, write_quorum == "2" ? 2 : 1);
+  if (is_redis) cluster.create_database();
   // Warm up, because the first access to a key costs more than later ones.
-  cluster.serve(vordb::requests_of(operation == "get" ? "put" : operation), 2 * vordb::kKeys);
+  const std::string write = operation == "get" ? "put" : operation == "GET" ? "SET" : operation;
+  cluster.serve(vordb::requests_of(write), 2 * vordb::kKeys);
   cluster.begin_measurement();
   cluster.serve(requests, vordb::kMeasuredRequests);
   std::printf("%llu requests served\n", static_cast<unsigned long long>(cluster.responses()));

@@ -29,25 +29,25 @@ constexpr bool kIsRecorded = false;
 double instructions_per_request(const std::string& arguments, const std::string& function) {
   const io::TempDir directory;
   const std::string profile = directory.path() + "/profile";
-  capture_output("valgrind --tool=callgrind --toggle-collect=" + function +
-                 " --callgrind-out-file='" + profile + "' '" VORDB_BIN_DIR "/vordb-request-cost' " +
-                 arguments + " 2>&1");
+  capture_output("valgrind --tool=callgrind --instr-atstart=no --toggle-collect='" + function +
+                 "' --callgrind-out-file='" + profile +
+                 "' '" VORDB_BIN_DIR "/vordb-request-cost' " + arguments + " 2>&1");
   std::smatch found;
   const std::string text = io::read_file(profile);
   REQUIRE(std::regex_search(text, found, std::regex("\ntotals: ([0-9]+)")));
   return std::stod(found[1]) / kMeasuredRequests;
 }
 
-}  // namespace
-
 // Each row holds the instructions per request, the measured function and the program's arguments.
-TEST_CASE("request cost: no request exceeds its recorded instruction count by more than 3%" *
-          doctest::test_suite("long") * doctest::skip(!kIsRecorded)) {
+// The function `on_*_node*` is the work of all nodes.
+// Checks the rows whose arguments match `pattern`, and returns their number.
+int check_recorded_counts(const char* pattern) {
   std::istringstream recorded(read_source_file("properties/request_cost/recorded.txt"));
   double baseline = 0;
   std::string function, arguments;
   int compared = 0;
   while (recorded >> baseline >> function && std::getline(recorded >> std::ws, arguments)) {
+    if (!std::regex_match(arguments, std::regex(pattern))) continue;
     const double measured = instructions_per_request(arguments, function);
     const std::string label = arguments + " (" + function + ")";
     CHECK_MESSAGE(measured <= baseline * kTolerance,
@@ -57,7 +57,24 @@ TEST_CASE("request cost: no request exceeds its recorded instruction count by mo
     MESSAGE(label << " " << uint64_t(measured));
     ++compared;
   }
-  CHECK(compared == 8);
+  return compared;
+}
+
+}  // namespace
+
+TEST_CASE("request cost: no native request exceeds its recorded instruction count by more than 3%" *
+          doctest::test_suite("long") * doctest::skip(!kIsRecorded)) {
+  CHECK(check_recorded_counts("[a-z].*") == 8);
+}
+
+TEST_CASE("request cost: no local Redis command exceeds its recorded count by more than 3%" *
+          doctest::test_suite("long") * doctest::skip(!kIsRecorded)) {
+  CHECK(check_recorded_counts("[A-Z]+") == 5);
+}
+
+TEST_CASE("request cost: no replicated Redis command exceeds its recorded count by more than 3%" *
+          doctest::test_suite("long") * doctest::skip(!kIsRecorded)) {
+  CHECK(check_recorded_counts("[A-Z]+ 3") == 5);
 }
 
 }  // namespace vordb::properties::request_cost_test
