@@ -4,7 +4,6 @@
 
 #include <doctest/doctest.h>
 #include <google/protobuf/descriptor.h>
-#include <google/protobuf/text_format.h>
 #include <google/protobuf/unknown_field_set.h>
 
 #include <filesystem>
@@ -13,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "core/schema/constraint_checker.h"
 #include "proto/client.pb.h"
 #include "proto/options.pb.h"
@@ -38,10 +38,11 @@ std::vector<M> samples(const std::string& directory, const std::string& prefix) 
     if (!name.starts_with(prefix) || skip) continue;
     std::ifstream stream(file.path());
     std::string text;
-    for (std::string line; std::getline(stream, line) && !line.starts_with("---");)
-      text += line + "\n";
-    if (text.empty()) continue;  // repeats the content of another sample
-    REQUIRE(google::protobuf::TextFormat::ParseFromString(text, &found.emplace_back()));
+    std::getline(stream, text, '\0');
+    if (text.starts_with("---")) continue;  // repeats the content of another sample
+    std::string hex = text.substr(text.find("--- bytes\n") + 10);
+    std::erase(hex, '\n');
+    REQUIRE(found.emplace_back().ParseFromString(absl::HexStringToBytes(hex)));
   }
   REQUIRE(!found.empty());
   return found;
