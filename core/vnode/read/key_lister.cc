@@ -72,6 +72,23 @@ std::vector<NodeNumber> unsynced_owners(const SharedState& vnode, const Turn& tu
   return nodes;
 }
 
+ReadRequest next_page(const Component& component, const ListTask& task) {
+  Turn& turn = component.turn;
+  ReadRequest page = component.range_read(Table::kEntries, task.from, bucket_end(task.list.bucket));
+  page.limit_records = uint32_t(turn.env.knobs.vnode.list_page_records);
+  page.limit_bytes = turn.options.max_reply_bytes;
+  if (turn.env.buggify(VnodeFaultPoint::kSingleRecordListPage)) page.limit_records = 1;
+  return page;
+}
+
+// A batch is readable on disk before its commit event updates the cache. Its keys are evicted, so
+// that a later read cannot return an older state than a listing.
+void evict_uncommitted_keys(const SharedState& vnode, BucketId bucket, Turn& turn) {
+  vnode.uncommitted.for_each_change([&](const Change& change) {
+    if (change.bucket == bucket) turn.cache.erase(change.hash);
+  });
+}
+
 }  // namespace
 
 void KeyLister::scan(ListTask task, ReadResult* read_result) {
@@ -87,13 +104,7 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
     }
     reply.more = task.list.limit == 0;
     if (reply.more) break;
-    const auto request = [&] {
-      ReadRequest page = range_read(Table::kEntries, task.from, bucket_end(task.list.bucket));
-      page.limit_records = uint32_t(turn.env.knobs.vnode.list_page_records);
-      page.limit_bytes = turn.options.max_reply_bytes;
-      if (turn.env.buggify(VnodeFaultPoint::kSingleRecordListPage)) page.limit_records = 1;
-      return page;
-    };
+    const auto request = [&] { return next_page(*this, task); };
     // Takes `read_result` and clears it, or else issues the read. If that has to wait for the
     // disk, the task is parked and resumes here with the result.
     const std::optional<ReadResult> result =
@@ -132,11 +143,7 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
   }
   if (task.scanned_keys - task.keys.size() >= kSkippedKeysBeforeSweep)
     state_.ticks_until_sweep_ = kTicksBeforeSweep;
-  // A batch is readable on disk before its commit event updates the cache. Its keys are evicted, so
-  // that a later read cannot return an older state than this listing.
-  vnode.uncommitted.for_each_change([&](const Change& change) {
-    if (change.bucket == task.list.bucket) turn.cache.erase(change.hash);
-  });
+  evict_uncommitted_keys(vnode, task.list.bucket, turn);
   reply.skipped_keys = task.scanned_keys - uint32_t(task.keys.size());
   reply.keys = std::move(task.keys);
   reply.clock_hash = task.clock_hash;
