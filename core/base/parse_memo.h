@@ -16,6 +16,7 @@ class ParseMemo {
   ParseMemo() = default;
   ParseMemo(const ParseMemo&) {}
   ParseMemo(ParseMemo&&) = default;
+  // NOLINTNEXTLINE(bugprone-unhandled-self-assignment): an empty memo is always valid
   ParseMemo& operator=(const ParseMemo&) { return *this = ParseMemo(); }
   ParseMemo& operator=(ParseMemo&&) = default;
   ~ParseMemo() = default;
