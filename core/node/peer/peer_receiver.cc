@@ -272,6 +272,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
       // The recipient of the previous message may have taken the arena.
       if (!received_.arena) received_.arena = std::make_unique<MessageArena>(kArenaBytes);
       received_.message = received_.arena->make<pb::PeerMessage>(bytes.size());
+      received_.bytes = bytes.size();
       const absl::Status read = read_peer_message(bytes, received_.message);
       if (!read.ok()) return close_on_invalid_input(std::string(read.message()));
       route();
@@ -292,6 +293,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
       ReceivedMessage copy{received_.addressing, std::make_unique<MessageArena>(kArenaBytes)};
       copy.message = copy.arena->make<pb::PeerMessage>();
       *copy.message = message;
+      copy.bytes = received_.bytes;
       routes.to_shard(shard, copy);
     }
     routes.to_shard(last, received_);

@@ -18,6 +18,7 @@ struct ReceivedMessage {
   Addressing addressing;
   std::unique_ptr<MessageArena> arena;  // owns `message`
   pb::PeerMessage* message = nullptr;
+  size_t bytes = 0;  // its encoded size
 };
 
 class PeerReceiver {

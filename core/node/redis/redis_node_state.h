@@ -30,6 +30,11 @@ class RedisNodeState {
   uint16_t port() const { return port_; }
   void set_port(uint16_t port) { port_ = port; }
   NodePlatform& platform() const { return platform_; }
+  // Whether this node has been asked for a READONLY read, which needs current replicas (H10).
+  bool has_replica_reads() const { return has_replica_reads_; }
+  void record_replica_read() {
+    if (!has_replica_reads_) has_replica_reads_ = true;
+  }
 
   redis::ServerInfo server_info(const NodeActivity& activity, uint32_t ring_size);
 
@@ -63,6 +68,7 @@ class RedisNodeState {
   NodePlatform& platform_;
   const uint64_t started_us_;
   std::atomic<uint16_t> port_ = 0;
+  std::atomic<bool> has_replica_reads_ = false;
 
   std::mutex turnstile_;
   std::mutex services_mutex_;

@@ -4,12 +4,15 @@
 #include <utility>
 
 #include "core/node/redis/turn_budget.h"
+#include "proto/peer.pb.h"
 
 namespace vordb {
 namespace {
 
 // The limit on peer messages queued for this shard's thread.
 constexpr uint64_t kMaxPeerMessagesWaiting = 100000;
+// The minimum interval between writes to peers that carry only deferrable deltas (H10).
+constexpr uint64_t kDeltaIntervalUs = 2000;
 // The ID of no protocol, for the reply to end_publications().
 constexpr ClientId kExitClient = UINT64_MAX;
 
@@ -65,7 +68,13 @@ size_t ShardLoop::connection_count(std::optional<Protocol> protocol) const {
 void ShardLoop::deliver(std::vector<Envelope> messages) {
   loop_.post([this, messages = std::move(messages)]() mutable {
     runner_.sample_clock();
-    for (Envelope& envelope : messages) runner_.on_message(std::move(envelope));
+    for (Envelope& envelope : messages) {
+      // A fallback may follow, and should see all that the failed home has sent.
+      if (std::holds_alternative<LinkChanged>(envelope.message) ||
+          std::holds_alternative<PeerHealth>(envelope.message))
+        release_deferred();
+      runner_.on_message(std::move(envelope));
+    }
     open_turn();
   });
 }
@@ -80,15 +89,49 @@ void ShardLoop::deliver_peer_messages(std::vector<ReceivedMessage> messages) {
   loop_.post([this, messages = std::move(messages)]() mutable {
     peer_messages_waiting_ -= messages.size();
     runner_.sample_clock();
-    for (ReceivedMessage& received : messages) runner_.on_peer_message(received);
-    open_turn();
+    for (ReceivedMessage& received : messages) receive(received);
   });
 }
 
 void ShardLoop::on_peer_message(uint16_t shard, ReceivedMessage& received) {
   if (shard != index_) return peer_outboxes_[shard].push_back(std::move(received));
   runner_.sample_clock();
+  receive(received);
+}
+
+void ShardLoop::receive(ReceivedMessage& received) {
+  const pb::ReadRequest& read = received.message->read();
+  if (!read.program().empty() && read.home_role() == uint32_t(HomeRole::kNone))
+    shared_.redis->record_replica_read();
+  if (!drain_ && !shared_.redis->has_replica_reads() && deferred_.try_add(received)) {
+    if (deferred_.is_full()) release_deferred();
+    return;
+  }
+  if (deferred_.precedes(*received.message)) release_deferred();
   runner_.on_peer_message(received);
+  open_turn();
+}
+
+void ShardLoop::release_deferred() {
+  if (deferred_.empty()) return;
+  deferred_.release([this](ReceivedMessage& received) { runner_.on_peer_message(received); });
+  open_turn();
+}
+
+// The first delta after a pause is sent at once.
+void ShardLoop::flush_deltas() {
+  if (!network_.has_deferred()) return;
+  const uint64_t now_us = steady_us();
+  if (now_us >= next_delta_flush_us_ || drain_) {
+    next_delta_flush_us_ = now_us + kDeltaIntervalUs;
+    network_.flush_deferred();
+  } else if (!std::exchange(is_delta_flush_scheduled_, true)) {
+    delta_timer_.start((next_delta_flush_us_ - now_us + 999) / 1000, [this] {
+      is_delta_flush_scheduled_ = false;
+      next_delta_flush_us_ = 0;
+      flush_deltas();
+    });
+  }
 }
 
 void ShardLoop::end_peer_batch() {
@@ -96,7 +139,6 @@ void ShardLoop::end_peer_batch() {
     if (!peer_outboxes_[shard].empty())
       shared_.shards[shard]->deliver_peer_messages(std::exchange(peer_outboxes_[shard], {}));
   }
-  open_turn();
 }
 
 void ShardLoop::schedule_inbox() {
@@ -136,6 +178,8 @@ void ShardLoop::change_cluster(const ClusterChange& change) {
 void ShardLoop::drain(DrainObserver observer, bool keeps_serving_probes) {
   loop_.post([this, keeps_serving_probes, observer = std::move(observer)]() mutable {
     drain_ = Drain{std::move(observer)};
+    runner_.sample_clock();
+    release_deferred();
     for (const auto& each : servers_) each->stop(keeps_serving_probes);
     open_turn();
   });
@@ -154,6 +198,7 @@ void ShardLoop::Drain::record(const ClientReply& reply, uint64_t now_us) {
 
 void ShardLoop::submit(ClientRequest&& request) {
   runner_.sample_clock();
+  if (request.allows_stale) shared_.redis->record_replica_read();
   runner_.submit(std::move(request));
   // A read that was served from memory does not need a turn.
   if (shard_.turn_has_work() || network_.has_messages() || drain_) open_turn();
@@ -183,6 +228,7 @@ void ShardLoop::end_turn() {
     if (access_.authenticator.set_configuration(std::move(configuration))) close_revoked_clients();
   }
   network_.flush();
+  flush_deltas();
   runner_.after_turn();
   if (shard_.turn_has_work()) open_turn();
   if (drain_ && is_drained()) std::exchange(drain_, std::nullopt)->observer.on_drained();
@@ -191,6 +237,7 @@ void ShardLoop::end_turn() {
 void ShardLoop::schedule_tick() {
   tick_timer_.start(kTickMs, [this] {
     runner_.sample_clock();
+    release_deferred();
     runner_.tick();
     if (drain_ && !drain_->keeps_failing && is_executing_requests()) drain_->observer.on_progress();
     if (index_ == 0) schedule_inbox();  // it also collects the broker's garbage

@@ -21,6 +21,7 @@
 #include "core/node/peer/peer_link_pool.h"
 #include "core/node/peer/peer_receiver.h"
 #include "core/node/redis/redis_server.h"
+#include "core/node/runtime/deferred_messages.h"
 #include "core/node/runtime/shard_network.h"
 #include "core/node/runtime/shard_runner.h"
 #include "core/node/tcp/frame_server.h"
@@ -117,6 +118,9 @@ class ShardLoop final : public Backend {
   void on_reply(ClientId client, ClientReply&& reply);
   void on_peer_message(uint16_t shard, ReceivedMessage& received);
   void end_peer_batch();
+  void receive(ReceivedMessage& received);
+  void release_deferred();
+  void flush_deltas();
   void schedule_inbox();
   void close_revoked_clients();
   void open_turn();
@@ -131,6 +135,10 @@ class ShardLoop final : public Backend {
   ShardRunner& runner_;
   const Shard& shard_ = runner_.shard();
   Timer tick_timer_{loop_};
+  uint64_t next_delta_flush_us_ = 0;  // the earliest time to send deferrable deltas
+  bool is_delta_flush_scheduled_ = false;
+  Timer delta_timer_{loop_};
+  DeferredMessages deferred_;
   ShardMetrics metrics_;
   ShardNetwork network_;
   ClientAccess access_;

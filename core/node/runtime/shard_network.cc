@@ -43,7 +43,7 @@ void ShardNetwork::send_to(std::string_view address, const pb::PeerMessage& mess
   auto found = non_members_.find(address);
   if (found == non_members_.end()) {
     if (non_members_.size() >= kMaxNonMembers) {
-      flush();
+      flush_deferred();
       non_members_.clear();
     }
     found = non_members_.emplace(std::string(address), Peer{}).first;
@@ -79,6 +79,7 @@ void ShardNetwork::append_encoded(Peer& peer, const pb::PeerMessage& message) {
   if (peer.messages == 0) peers_to_flush_.push_back(&peer);
   peer.payload += encoded_message_;
   ++peer.messages;
+  if (!message.delta().is_deferrable()) peer.is_due = has_due_peer_ = true;
   if (peer.payload.size() >= (peer.is_distant_data ? kDistantFlushBytes : kPeerFlushBytes)) {
     flush_peer(peer);
     std::erase(peers_to_flush_, &peer);
@@ -86,12 +87,14 @@ void ShardNetwork::append_encoded(Peer& peer, const pb::PeerMessage& message) {
 }
 
 void ShardNetwork::flush_peer(Peer& peer) {
+  peer.is_due = false;
   peer.link->send(peer.node, std::exchange(peer.payload, {}), std::exchange(peer.messages, 0));
 }
 
 void ShardNetwork::set_peers(const PeerDirectory& peers) {
   if (!routes_.peers) return;
   flush();
+  flush_deferred();
   members_.clear();
   distant_members_.clear();
   for (const auto& [node, address] : peers.addresses) {
@@ -125,9 +128,17 @@ void ShardNetwork::reply_to_operator(ClusterChangeReply&& reply) {
   routes_.to_operator(std::move(reply));
 }
 
-void ShardNetwork::flush() {
+void ShardNetwork::flush_deferred() {
   for (Peer* peer : peers_to_flush_) flush_peer(*peer);
   peers_to_flush_.clear();
+}
+
+void ShardNetwork::flush() {
+  has_due_peer_ = false;
+  for (Peer* peer : peers_to_flush_) {
+    if (peer->is_due) flush_peer(*peer);
+  }
+  std::erase_if(peers_to_flush_, [](const Peer* peer) { return peer->messages == 0; });
   if (!has_local_messages_) return;
   has_local_messages_ = false;
   for (size_t shard = 0; shard < outboxes_.size(); ++shard) {

@@ -3,6 +3,7 @@
 //
 // Messages to shards and nodes are buffered and flushed once per turn (event loop iteration), so
 // each destination costs one wake-up or write per turn. Client replies are delivered immediately.
+// Deferrable deltas (H10) stay in the buffer until another message follows, or flush_deferred().
 #pragma once
 
 #include <cstdint>
@@ -45,9 +46,13 @@ class ShardNetwork final : public Network {
   void deliver_broadcast(const Broadcast& message) override;
   void reply_to_operator(ClusterChangeReply&& reply) override;
 
-  bool has_messages() const { return has_local_messages_ || !peers_to_flush_.empty(); }
+  // Whether flush() has anything to send.
+  bool has_messages() const { return has_local_messages_ || has_due_peer_; }
   // Sends the buffered messages to other shards and nodes. Called at the end of a turn.
   void flush();
+  // After flush(), these concern the deltas that it has left.
+  bool has_deferred() const { return !peers_to_flush_.empty(); }
+  void flush_deferred();
 
  private:
   // The send buffer for one member or address.
@@ -58,6 +63,7 @@ class ShardNetwork final : public Network {
     PeerLink* link = nullptr;      // created on first use
     std::string payload;
     uint32_t messages = 0;
+    bool is_due = false;  // `payload` has a message that is not deferrable
   };
 
   void encode(const pb::PeerMessage& message);
@@ -67,6 +73,7 @@ class ShardNetwork final : public Network {
   Routes routes_;
   std::vector<std::vector<Envelope>> outboxes_;  // indexed by destination shard
   bool has_local_messages_ = false;
+  bool has_due_peer_ = false;
   std::map<NodeNumber, Peer> members_;
   std::map<NodeNumber, Peer> distant_members_;  // their buffers for everything but membership
   std::map<std::string, Peer, std::less<>> non_members_;  // keyed by address

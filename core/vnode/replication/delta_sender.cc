@@ -39,6 +39,7 @@ struct Body {
   pb::PeerMessage* message;
   BodySize size;
   bool needs_base = false;
+  bool is_deferrable = true;
 };
 
 using KeyName = std::pair<BucketId, std::string_view>;
@@ -85,6 +86,27 @@ std::vector<std::string_view> touched_by(std::span<const Delta* const> deltas) {
   return touched;
 }
 
+// H10. Clients of other buckets wait for the receivers, or read from them.
+bool is_deferrable(const Bucket& bucket) {
+  return types::data_type(bucket).layout().runs_programs && bucket.config.write_quorum == 1;
+}
+
+// Writes the mutations of one key and their entries. Returns whether a merge needs the base.
+bool write_key(std::span<const Delta* const> deltas, const std::vector<const Change*>& changes,
+               const CommitGroup& group, pb::KeyUpdate* update) {
+  const auto [bucket, key] = key_of(deltas[0]);
+  update->set_bucket_id(bucket);
+  update->set_key(std::string(key));
+  for (const Delta* delta : deltas) add_dot(delta->logged_dot, update);
+  bool needs_base = false;
+  for (const std::string_view subkey : touched_by(deltas)) {
+    const Entry& entry = entry_at(changes, {bucket, key, subkey});
+    add_entry(subkey, entry, update);
+    needs_base |= !outranks_context(subkey, entry, group);
+  }
+  return needs_base;
+}
+
 }  // namespace
 
 // Entries are sent with the base, the gap-free prefix of the dots merged as of this batch, from
@@ -120,6 +142,7 @@ void DeltaSender::send_group(const CommitGroup& group) {
   };
   const auto send_body = [&] {
     open_body()->set_hlc(group.highest_hlc.word);
+    open_body()->set_is_deferrable(body->is_deferrable);
     if (body->needs_base) to_pb(vnode.durable.clock.base(), open_body()->mutable_base());
     turn.metrics.replication.delta_messages += receivers;
     turn.metrics.replication.delta_bytes += body->size.bytes * receivers;
@@ -140,17 +163,11 @@ void DeltaSender::send_group(const CommitGroup& group) {
       continue;
     }
     pb::KeyUpdate* key = open_body()->add_keys();
-    key->set_bucket_id(name.first);
-    key->set_key(std::string(name.second));
+    body->needs_base |= write_key(of_key, changes, group, key);
     for (const Delta* delta : of_key) {
-      add_dot(delta->logged_dot, key);
       if (const auto origin = ack_recipient_of(*delta)) add_ack_recipient(*origin, key);
     }
-    for (const std::string_view subkey : touched_by(of_key)) {
-      const Entry& entry = entry_at(changes, {name.first, name.second, subkey});
-      add_entry(subkey, entry, key);
-      body->needs_base |= !outranks_context(subkey, entry, group);
-    }
+    body->is_deferrable &= is_deferrable(*turn.configuration.bucket(name.first));
     turn.metrics.replication.delta_keys += receivers;
     const bool full = body->size.add_and_check_full(key->ByteSizeLong(), of_key.size(), limits);
     if (full || turn.env.buggify(VnodeFaultPoint::kFlushDeltaEarly)) send_body();
@@ -162,13 +179,15 @@ void DeltaSender::send_group(const CommitGroup& group) {
   if (body) send_body();
 }
 
-// Quorums consist of this site's owners, so other sites are not asked to acknowledge (S8).
+// Quorums consist of this site's owners, so other sites are not asked to acknowledge (S8). They
+// have homes of their own, whose reads need the data.
 void DeltaSender::send_to_receivers(pb::PeerMessage& message) {
   const std::span<const NodeNumber> receivers = vnode.roles.receivers;
   const size_t in_site = vnode.roles.site_receivers;
   if (in_site != 0) send(receivers.first(in_site), message);
   if (in_site == receivers.size()) return;
   for (pb::KeyUpdate& key : *message.mutable_delta()->mutable_keys()) key.clear_origins();
+  message.mutable_delta()->clear_is_deferrable();
   send(receivers.subspan(in_site), message);
 }
 
