@@ -91,8 +91,8 @@ class Dispatcher : Component {
   // received no announcement since it started (D18). Lag behind other sites does not count (S9).
   bool is_stale() const {
     const std::vector<NodeNumber>& peers = vnode.roles.site_peers;
-    return !peers.empty() &&
-           (features_.replication.is_catching_up_from(peers) || !vnode.peers.has_any(peers));
+    return !peers.empty() && (features_.replication.is_catching_up_from(peers) ||
+                              !vnode.peers.has_site_peer(vnode.roles));
   }
 
   void run_queued_tasks();

@@ -30,8 +30,9 @@ const PeerView* PeerViewTable::find(NodeNumber node) const {
   return it == views_.end() ? nullptr : &it->second.latest;
 }
 
-bool PeerViewTable::has_any(std::span<const NodeNumber> nodes) const {
-  return std::any_of(nodes.begin(), nodes.end(), [&](NodeNumber n) { return views_.contains(n); });
+bool PeerViewTable::has_site_peer(const Roles& roles) const {
+  if (!roles.has_remote_peers()) return !empty();
+  return std::ranges::any_of(roles.site_peers, [&](NodeNumber n) { return views_.contains(n); });
 }
 
 const PeerView* PeerViewTable::find_covered(NodeNumber node) const {

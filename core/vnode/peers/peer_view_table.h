@@ -31,8 +31,8 @@ struct PeerContext {
 class PeerViewTable {
  public:
   bool empty() const { return views_.empty(); }
-  // Whether any of `nodes` has sent an announcement.
-  bool has_any(std::span<const NodeNumber> nodes) const;
+  // Whether any peer in this site has sent an announcement.
+  bool has_site_peer(const Roles& roles) const;
   // Returns the node's latest announcement, current or not; null if there is none.
   const PeerView* find(NodeNumber node) const;
   // Stores an announcement. Returns false and ignores it if it was reordered, that is, if the same

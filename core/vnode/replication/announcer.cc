@@ -113,7 +113,7 @@ std::optional<Announcer::PeerUpdate> Announcer::receive(const pb::PeerMessage& m
   if (announcement.wants_reply()) announce({&from.node, 1}, /*request_reply=*/false);
   const PeerView* previous = vnode.peers.find(from.node);
   update.is_first = contains(vnode.roles.site_peers, from.node)
-                        ? !vnode.peers.has_any(vnode.roles.site_peers)
+                        ? !vnode.peers.has_site_peer(vnode.roles)
                         : vnode.peers.empty();
   update.is_merging = announcement.merging();
   for (const crdt::VnodeClock::Replica& replica : view.clock.replicas()) {
