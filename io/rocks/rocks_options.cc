@@ -123,17 +123,21 @@ rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options) {
 
   rocksdb::ColumnFamilyOptions family;
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  family.write_buffer_size = options.cf_write_buffer_size_mb * kMiB;
+  // A hot partition writes to one family, which may use the idle families' share of the budget.
+  // Otherwise it would flush small tables, and compact them many times.
+  const uint64_t share = options.cf_write_buffer_size_mb * kMiB;
+  family.write_buffer_size = share * std::min<uint64_t>(options.column_families, 4);
+  family.arena_block_size = std::min(share / 8, kMiB);
   family.max_write_buffer_number = 3;
   // Most writes of a key that is not cached first read records that the memtable does not have.
   family.memtable_whole_key_filtering = true;
-  family.memtable_prefix_bloom_size_ratio = 0.02;
+  family.memtable_prefix_bloom_size_ratio = 0.01;
   // Newer versions of RocksDB enable this by default. The sizes and compression below assume fixed
   // levels.
   family.level_compaction_dynamic_level_bytes = false;
-  // Scaled to the small write buffers: level 1 holds 16 flushes, four times as much as level 0.
-  family.max_bytes_for_level_base = std::max<uint64_t>(16 * kMiB, 16 * family.write_buffer_size);
-  family.target_file_size_base = std::max<uint64_t>(4 * kMiB, 4 * family.write_buffer_size);
+  // Scaled to the small write buffers: level 1 holds at least as much as level 0.
+  family.max_bytes_for_level_base = std::max<uint64_t>(16 * kMiB, 16 * share);
+  family.target_file_size_base = std::max<uint64_t>(4 * kMiB, 4 * share);
   family.target_file_size_multiplier = 2;
   // A compaction needs free space for its output, which should fit into the reserve.
   family.max_compaction_bytes =

@@ -143,7 +143,9 @@ const Setting kTable[] = {
      .min = 1,
      .max = 4096,
      .default_text = "memory / (16 x column_families), at least 1 and at most 4",
-     .description = "Size of the write buffer (memtable) of each column family, in MiB."},
+     .description =
+         "Average size of the write buffer (memtable) of a column family, in MiB. A busy family "
+         "may use up to four times as much, within the same total."},
     {.name = "block_cache_size_mb",
      .group = "Storage",
      .member = &S::block_cache_size_mb,
