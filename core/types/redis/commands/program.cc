@@ -290,7 +290,7 @@ const char* CommandSequence::run(const Command& command, Arguments arguments, Ru
   const KeyView key(state_, context.now_ms);
   KeyCall call{command, arguments, key, writer_, out, context};
   command.on_key(call);
-  if (context.repeated_samples > kMaxRepeatedSamples) return "50,000 visited members";
+  if (context.repeated_samples > kMaxRepeatedSamples) return "50,000 random members";
   return out.bytes() > kMaxKeyReplyBytes ? "14 MiB in a reply" : nullptr;
 }
 
