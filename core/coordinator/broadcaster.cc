@@ -17,11 +17,13 @@ constexpr uint64_t kUnavailableWindowBytes = 32 << 10;
 constexpr uint64_t kPublicationOverheadBytes = 64;
 constexpr uint64_t kBroadcastTimeoutUs = 1'000'000;
 constexpr uint64_t kQueryRetryUs = 200'000;
-// A broken connection is back sooner, and a node that has left has ended its stream by then.
+// The time for which a process may be unavailable or removed before it is reported as failed. A
+// broken connection is back sooner, and a node that has left has ended its stream by then.
 constexpr uint32_t kMaxAbsentTicks = 2'000 / kTickMs;
 // Per shard. Each member's response can have 8 MB.
 constexpr size_t kMaxQueriesInFlight = 4;
-// A message of an earlier process can arrive after those of its successor.
+// Per sender. A message of an earlier process can arrive after those of its successor while this
+// node has accepted neither. Once it has accepted one, the shard drops the messages of the other.
 constexpr size_t kRememberedStreams = 4;
 
 uint64_t stream_bytes(const std::string& command) {
@@ -61,6 +63,7 @@ void Broadcaster::submit(ClientRequest&& request, Turn& turn) {
     if (shard_ == 0) return enqueue(request.client, shard_, std::move(request.value), turn);
     if (!turn.configuration.has_other_members(turn.node))
       return finish_broadcast(request.client, {}, turn);
+    // Pass it to shard 0 of this node (node number 0), which sends the stream.
     return send_broadcast(
         /*to=*/0, {.shard = shard_, .command = std::move(request.value), .client = request.client},
         turn);
@@ -85,6 +88,8 @@ void Broadcaster::tick(Turn& turn) {
   for (auto& [node, progress] : receivers_) {
     const bool is_awaited = !progress.is_confirmed && !waiting_.empty();
     if (!is_reachable(node, turn)) progress.released = offset_;
+    // Probe a member whose first acknowledgement a publisher awaits, even if it is unreachable.
+    // Probe a reachable one also while it is behind or busy, to learn when that ends.
     if (is_reachable(node, turn) ? progress.acknowledged < offset_ || progress.is_busy || is_awaited
                                  : is_awaited)
       probe(node, turn);
@@ -138,7 +143,7 @@ void Broadcaster::enqueue(ClientId client, uint16_t shard, std::string command, 
   send_waiting(turn);
 }
 
-// Whether the first waiting publication must wait for this member.
+// Also marks the member as stalled when the publisher gives up waiting for it.
 bool Broadcaster::must_wait(NodeNumber node, const Turn& turn) {
   Receiver& progress = receiver(node);
   if (progress.is_stalled || turn.peers.is_suspected(node)) return false;
@@ -185,6 +190,8 @@ void Broadcaster::finish_publication(const Request& request, bool has_ended, Tur
                          BroadcastReply{.has_ended = has_ended, .client = request.client}});
 }
 
+// Ends the stream while the node is exiting or has left its cluster. The exit may proceed once each
+// reachable member has acknowledged the end or timed out. A node that rejoins resumes its stream.
 void Broadcaster::advance_end(bool sends_probes, Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const bool has_left =
@@ -237,6 +244,7 @@ void Broadcaster::advance_query(uint64_t id, Turn& turn) {
 }
 
 void Broadcaster::receive(BroadcastReply&& reply, Turn& turn) {
+  // From shard 0 of this node: a client's publication was rejected (`has_ended`) or sent.
   if (reply.client && reply.has_ended) {
     ClientReply error = ClientReply::from_error(
         {ErrorCode::kNotReady, Outcome::kRejected,
@@ -245,16 +253,19 @@ void Broadcaster::receive(BroadcastReply&& reply, Turn& turn) {
     return turn.env.network.reply(*reply.client, std::move(error));
   }
   if (reply.client) return finish_broadcast(*reply.client, {}, turn);
+  // A member's response to a query.
   if (const auto query = queries_.find(reply.query); query != queries_.end()) {
     query->second.responses.try_emplace(reply.from, std::move(reply.result));
     advance_query(reply.query, turn);
     return start_queries(turn);
   }
+  // From the driver: this node has become busy, or is no longer busy. Notify the senders.
   if (reply.from == 0) {
     is_busy_ = reply.is_busy;
     for (const auto& [node, streams] : inbound_) acknowledge(node, streams.back(), turn);
     return;
   }
+  // A member's acknowledgement. Ignore responses to finished queries, and to other streams.
   if (reply.query != 0 || reply.stream != stream_ || reply.offset > offset_) return;
   Receiver& progress = receiver(reply.from);
   progress.acknowledged = std::max(progress.acknowledged, reply.offset);
@@ -272,6 +283,7 @@ void Broadcaster::receive(BroadcastReply&& reply, Turn& turn) {
 
 // ---- receiving
 
+// Reports a loss for each process that was replaced without having ended its stream.
 void Broadcaster::check_processes(Turn& turn) {
   if (!turn.endpoints) return;
   for (const auto& [node, endpoint] : *turn.endpoints) {
@@ -296,6 +308,8 @@ void Broadcaster::check_absences(Turn& turn) {
       process.absent_ticks = 0;
     }
     if (turn.configuration.is_member(node) && turn.peers.is_available(node)) {
+      // A starting node discards publications and may suspect nobody yet, so only normal service
+      // counts. Otherwise it would report a loss for a member that was down all along.
       process.was_available |= turn.service == ServiceLevel::kNormal;
       process.absent_ticks = 0;
     } else if (process.was_available && !process.has_ended &&
@@ -316,16 +330,20 @@ Broadcaster::InboundStream& Broadcaster::inbound_stream(const Broadcast& message
 }
 
 void Broadcaster::receive(Broadcast&& message, Turn& turn) {
+  // From the driver: the node is about to exit.
   if (message.client && message.is_last) {
     is_exiting_ = true;
     exit_client_ = message.client;
     return advance_end(/*sends_probes=*/true, turn);
   }
+  // From another shard of this node: a client's publication.
   if (message.client)
     return enqueue(*message.client, message.shard, std::move(message.command), turn);
+  // A member's query, to which the driver responds.
   if (message.query != 0) return turn.env.network.deliver_broadcast(message);
   // An acknowledgement to this node would be taken for the driver's report, and cause another one.
   if (message.from == 0 || message.from == turn.node) return;
+  // A member's publication or probe. One with an offset that was already passed is not delivered.
   processes_[message.from].was_available = true;
   InboundStream& stream = inbound_stream(message);
   if (message.offset >= stream.next_offset) {

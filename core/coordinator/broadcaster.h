@@ -1,11 +1,14 @@
 // Sends Redis commands that concern no key to the other members (P1 and L3 in
-// docs/internals/scripts.md). Their meaning is up to the driver (Network::deliver_broadcast()).
+// docs/internals/scripts.md). Their meaning is up to the *driver*, the node code that runs this
+// shard and its Redis sessions (Network::deliver_broadcast()).
 //
 // A *publication* is delivered at most once, in order, and gets no response. The publications of
 // one process form a *stream*, in which each has a byte offset. A receiver detects a loss by a
 // skipped offset. Shard 0 sends the stream, so that the publishers on all shards share one window.
 // A process ends its stream before it exits. If it fails instead, its last publications may be lost
 // without a trace, so every receiver reports a loss.
+// A member is *busy* while its inbox of received publications is over its limit. Publishers then
+// wait. A member discards the messages of a process until it has accepted that process's start ID.
 // A *query* is repeated until all available members have responded.
 #pragma once
 
@@ -67,6 +70,7 @@ class Broadcaster {
     uint32_t absent_ticks = 0;   // ticks are not counted while this node is paused
     VORDB_FIELDS(Process, start_id, was_available, was_member, has_ended, absent_ticks)
   };
+  // The end of this node's stream. `informed` holds the members that have acknowledged it.
   struct End {
     uint64_t deadline_us = 0;
     std::set<NodeNumber> informed = {};
@@ -89,6 +93,8 @@ class Broadcaster {
   Receiver& receiver(NodeNumber node);
   bool is_reachable(NodeNumber node, const Turn& turn);
   bool has_room(NodeNumber node, const Turn& turn);
+  // Whether the first waiting publication must wait for this member. Marks the member as stalled,
+  // and returns false, if the wait has timed out or is due to a slow link to another site.
   bool must_wait(NodeNumber node, const Turn& turn);
   Broadcast stream_position(const Turn& turn) const;
   void probe(NodeNumber node, Turn& turn) const;

@@ -51,7 +51,8 @@ void BucketRequests::change_bucket(AdmittedRequest&& request) {
     if (redis::database_number(request.bucket) < 0) return reject(request, bucket_not_found());
     const Bucket* database = turn.configuration.unopened_database(request.bucket);
     if (database) request.config = database->config;
-    // The membership actor opens the database once the other node has returned (H9).
+    // In a cluster of two with one node down, the write proceeds on the unopened database. The
+    // membership actor opens it once the other node has returned (H9).
     if (database && cluster::has_single_acceptor(turn.configuration) &&
         !cluster::has_available_majority(turn.configuration, turn.peers))
       return respond(request, {});
@@ -75,6 +76,7 @@ void BucketRequests::change_bucket(AdmittedRequest&& request) {
                            "free some disk space; reads are still served"));
   }
   change.op = shared.requests.insert(make_pending(request));
+  // A creation that replaces an existing Redis bucket is a flush with the new settings.
   if (request.replaces_bucket) change.kind = BucketChange::Kind::kFlush;
   change.shard = shared.shard;
   change.config = std::move(request.config);

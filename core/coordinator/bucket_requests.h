@@ -13,7 +13,8 @@ class BucketRequests : Component {
   // Lists the buckets or describes one.
   void serve_bucket_query(const AdmittedRequest& request);
   // Creates, deletes or flushes (empties) a bucket. A Redis database is a bucket too: kRedisOpen
-  // creates a numbered one, and kRedisFlush empties one.
+  // creates a numbered one, and kRedisFlush empties one. Until its first write, a numbered database
+  // may be *unopened*: the configuration only reserves its ID and default settings (H9).
   void change_bucket(AdmittedRequest&& request);
   // Completes the request with the membership actor's result.
   void handle_change_reply(BucketChangeReply reply);

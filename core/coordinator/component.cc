@@ -8,6 +8,7 @@ namespace {
 
 // Whether a request that is ending was waiting only for the local replica.
 bool is_waiting_locally(const RequestState& pending, const Turn& turn) {
+  // Without a QuorumState, only a key listing can involve other replicas.
   if (!pending.quorum) return !pending.listing || turn.configuration.members.size() == 1;
   return pending.quorum->awaited_replicas() == pending.quorum->sets.bit(turn.node);
 }
@@ -30,6 +31,7 @@ RequestState Component::make_key_state(const AdmittedRequest& request, const Buc
   pending.type = bucket.config.type;
   pending.is_uncontended = shared.concurrency.is_uncontended(shared.requests.size());
   pending.placement = placement;
+  // A quorum of 0 selects the bucket's, which may be raised while the request runs.
   if ((mutates(request.operation) ? request.w : request.r) == 0) pending.quorum_bucket = bucket.id;
   pending.partition_version = turn.configuration.partition(placement).partition_version;
   return pending;

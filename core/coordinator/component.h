@@ -33,6 +33,7 @@ struct SharedState {
                broadcaster, read_repairs)
 };
 
+// Whether keys of the bucket may have a TTL. Any Redis key (`runs_programs`) may.
 inline bool can_expire(const Bucket& bucket) {
   return bucket.config.ttl_seconds != 0 || types::data_type(bucket).layout().runs_programs;
 }
@@ -55,7 +56,8 @@ struct Component {
   QuorumState& quorum_of(OpId op) const { return *state_of(op).quorum; }
   // Gives the request a new ID and returns it, so that responses to the old ID are ignored.
   OpId renew_id(OpId op);
-  // Suspends the request until `bytes` are reserved for it. Its read or mutation then restarts.
+  // Suspends the request, under a new ID, until `bytes` are reserved for it in the budget for large
+  // values in flight. Its read or mutation then restarts.
   void wait_for_bytes(OpId op, uint64_t bytes);
   // Removes the request, updates the load statistics, and sends the reply.
   void finish(OpId op, ClientReply&& reply);

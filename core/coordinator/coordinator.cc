@@ -18,7 +18,7 @@ namespace vordb::coordinator {
 
 namespace {
 
-// Pings and operations on buckets are served under overload too.
+// Pings, broadcasts and operations on buckets are served under overload too.
 bool needs_admission(Operation operation) {
   return row_of(operation).is_key_op || operation == Operation::kListKeys ||
          operation == Operation::kRedisScan;

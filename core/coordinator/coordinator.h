@@ -121,6 +121,7 @@ class Coordinator {
  private:
   void start(ClientRequest&& request, Turn& turn);
   void enqueue(ClientRequest&& request, Turn& turn);
+  // Rejects the request because of overload.
   void shed(const ClientRequest& request, Turn& turn);
   void run(AdmittedRequest&& request, Turn& turn);
   void check_invariants(const Turn& turn) const;

@@ -50,7 +50,8 @@ void scan_all_replicas(ListingPart& part, NodeNumber self) {
   std::erase_if(part.responders, [&](NodeNumber node) { return node != self; });
 }
 
-// A listing reads only this site's replicas, so it lacks the writes that have not arrived there.
+// A listing reads only the replicas of this site (data center). Members of other sites count as
+// missing if their writes may not have arrived here.
 void add_other_sites(ListingState& listing, const std::vector<NodeNumber>& unsynced_owners,
                      const Turn& turn) {
   if (turn.site.is_only_site) return;
@@ -183,6 +184,7 @@ void KeyLister::request_at_replicas(OpId op, const OwnerSets& sets, KeyList&& li
   ListingPart& part = *state_of(op).part;
   // An early retry would only add work for an owner that is slow.
   part.retry_us = turn.env.clock.monotonic_us() + timeout_us(Operation::kListKeys, turn) / 4;
+  // The local replica has not responded in time, so the others must list their keys.
   if (part.scans_only_locally && part.attempts > 0 && !has_node(part.responders, turn.node))
     scan_all_replicas(part, turn.node);
   if (part.attempts <= kMaxAttempts) ++part.attempts;  // saturates, to avoid an overflow
@@ -190,6 +192,7 @@ void KeyLister::request_at_replicas(OpId op, const OwnerSets& sets, KeyList&& li
   for (const NodeNumber node : sets.nodes) {
     if ((sets.bit(node) & sets.owners & sets.members) == 0 || has_node(part.responders, node))
       continue;
+    // A limit of 0 requests only the hash of the owner's clock.
     list.limit = part.scans_only_locally && node != turn.node ? 0 : part.limit;
     turn.outbox.push_back(to_owner(node, list, turn));
   }
@@ -200,6 +203,7 @@ void KeyLister::merge_replica_reply(KeyListReply&& reply) {
   const RequestState& pending = state_of(reply.op);
   ListingPart& part = *state_of(reply.op).part;
   const NodeNumber node = node_or_self(reply.node, turn);
+  // Ignore former owners, duplicates, and a mere clock if the owner's keys are needed by now.
   if (OwnerSets::of(turn.configuration, pending.placement, turn.site.id).bit(node) == 0 ||
       has_node(part.responders, node) || (reply.is_clock_only() && !part.scans_only_locally))
     return;
@@ -218,6 +222,7 @@ void KeyLister::merge_replica_reply(KeyListReply&& reply) {
   } else if (!has_node(part.failed_nodes, node)) {
     part.failed_nodes.push_back(node);
   }
+  // The local keys do not suffice if the clocks differ or the local replica has failed.
   if (part.scans_only_locally &&
       (has_node(part.responders, turn.node) ? !listing.replicas_agree
                                             : has_node(part.failed_nodes, turn.node))) {
@@ -278,7 +283,8 @@ void KeyLister::handle_list_reply(KeyListReply reply) {
     const bool all_tried =
         choose_replica(sets, sets.owners, part.tried_owners, /*self_last=*/false, turn) == 0;
     if (!all_tried) return request_part(reply.op);
-    // An owner that is receiving a snapshot will be ready soon: tick() retries until the deadline.
+    // An owner that is receiving a snapshot will be ready soon: the part is retried until the
+    // deadline.
     if (reply.error->code == ErrorCode::kNotReady) return;
     return end_listing(listing, ClientReply::from_error(*std::move(reply.error)));
   }

@@ -36,6 +36,7 @@ bool KeyRequests::try_cached_read(const ClientRequest& request) {
   if (!serves_reads(turn) || !is_allowed(request, turn)) return false;
   const LockTable& locks = shared.responder.locks();
   if (locks.lock_count() != 0 && !locks.can_acquire(locks_for(request))) return false;
+  // Unlike bucket_of(), this skips Redis databases that were never written, which need more checks.
   const Bucket* bucket = request.bucket.empty()
                              ? bucket_of(request, turn)
                              : turn.configuration.bucket(std::string_view(request.bucket));
@@ -77,6 +78,7 @@ std::optional<CachedKey> KeyRequests::find_cached(const ClientRequest& request,
   read.needs_members = needs_members;
   const bool local_suffices = is_sole_owner(read.placement, turn) ||
                               (!is_strict(bucket) && is_local_quorum(read.placement, turn));
+  // `all_replicas` needs every owner and a context in the reply, which a cached program lacks.
   if (request.all_replicas && !(read.wants_context && is_sole_owner(read.placement, turn)))
     return std::nullopt;
   read.needs_home = needs_home(request);
@@ -99,8 +101,8 @@ LockRequest KeyRequests::locks_for(const ClientRequest& request) const {
     const Bucket* bucket = turn.configuration.bucket(default_bucket(request.operation));
     if (bucket) name = bucket->config.name;
   }
-  // In a single-node cluster without a recent rejection, mutate() sends every mutation directly to
-  // its vnode.
+  // In a single-node cluster without a recent rejection, Writer::start() sends every mutation
+  // directly to its vnode.
   const bool in_order = turn.configuration.members.size() == 1 &&
                         shared.local_replicas.are_all_usable() && !turn.disk_stalled;
   return locks_for_request(request, name, in_order);
@@ -110,7 +112,7 @@ void KeyRequests::access_key(AdmittedRequest&& request) {
   const Bucket* bucket = bucket_of(request, turn);
   if (std::optional<ClientError> error = check_bucket(bucket, turn))
     return reject(request, *std::move(error));
-  // kGet reads a key of any type.
+  // kGet reads a key of any native type.
   if (request.operation == Operation::kGet) request.operation = row_of(bucket->config.type).read;
   if (std::optional<ClientError> error = check_key_request(request, *bucket))
     return reject(request, *std::move(error));

@@ -2,7 +2,8 @@
 // the cache of the local vnode (this node's replica of the partition) can serve completes here.
 //
 // A bucket is strict if W + R > N. A placement is a partition at one replication factor. A
-// request's `r` of 0 selects the bucket's quorum.
+// request's `r` of 0 selects the bucket's quorum. Redis commands are sent as a *program*, which
+// only one owner, the placement's *home*, may normally execute. The *native* types are all others.
 #pragma once
 
 #include <optional>
@@ -25,7 +26,7 @@ class KeyRequests : Component {
 
  private:
   // Looks up a key if the local vnode alone may serve it. On success, `now_ms` in the result is the
-  // time at which expiry must be evaluated.
+  // time at which expiry must be evaluated. May advance the HLC.
   std::optional<CachedKey> find_cached(const ClientRequest& request, const Bucket& bucket,
                                        bool needs_members);
 };

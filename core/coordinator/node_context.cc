@@ -83,6 +83,7 @@ bool NodeContextTracker::try_complete_read_first(OpId op) {
   const bool is_covered =
       has_all_replicas || quorum.reads.merged_token.past.covers(quorum.reads.causal_context->past);
   KeyMutation& mutation = quorum.write->mutation;
+  // Only a removal without a client's causal token depends on the node context (D19).
   const bool is_removal = !mutation.causal_context && types::is_removal(mutation.operation);
   if (is_covered || !is_removal) {
     // Wait for the remaining healthy owners, but only until the first retry.

@@ -23,7 +23,8 @@ class NodeContextTracker : Component {
   // Sends the mutation without the read, because the key is too large. Only an owner that already
   // has the writes can then execute it.
   void abandon_read_first(OpId op);
-  // Continues the mutation, or fails it, if no further response can help. Returns false otherwise.
+  // Continues the mutation with the responses so far, or fails it, and returns true. Returns false
+  // to wait: for healthy owners until the first retry, or for writes that a removal must observe.
   bool try_complete_read_first(OpId op);
 };
 

@@ -226,6 +226,7 @@ void Reader::read_next_replica(OpId op) {
 }
 
 // A lost request is repeated, but only to the same owner (H3).
+// Without an executor, the next tick tries again. The retry is due by fallback_us() at the latest.
 void Reader::schedule_home_retry(RequestState& pending) {
   QuorumState& quorum = *pending.quorum;
   const uint64_t now_us = turn.env.clock.monotonic_us();
@@ -241,6 +242,7 @@ void Reader::retry_at_home(OpId op) {
   HomeRoute& home = quorum.home;
   if (turn.env.clock.monotonic_us() >= pending.fallback_us(turn))
     home.abandon_executor(quorum.sets, turn);
+  // Another executor or role needs a new attempt. Otherwise the request is resent under its ID.
   const std::pair before(home.executor(), home.role());
   home.choose(quorum.sets, pending.placement, turn);
   if (before != std::pair(home.executor(), home.role()))
@@ -276,6 +278,7 @@ void Reader::begin_quorum_read(OpId op) {
     return send_reads(op, quorum.sets.members);
   }
   OwnerMask to = preferred_quorum(quorum, turn);
+  // An outvoted owner's copy is corrupt (D24), so the preferred owners may not form a quorum.
   if (quorum.reads.outvoted_owners != 0) {
     to = quorum.sets.members;
   } else if (pending.reserved_bytes > turn.options.max_bytes_in_flight / kLargeReadDivisor) {
@@ -319,6 +322,7 @@ void Reader::handle_read_reply(KeyReadReply&& reply) {
   if (!pending || !pending->quorum) return;
   const Stage stage = pending->quorum->stage;
   pending->timer.record_event(node_or_self(reply.node, turn) == turn.node, turn);
+  // The copy of an outvoted owner is corrupt (D24), so its response counts as an error.
   if (const OwnerMask outvoted = pending->quorum->reads.outvoted_owners;
       outvoted != 0 && (pending->quorum->sets.bit(node_or_self(reply.node, turn)) & outvoted) != 0)
     reply.error = replicas_differ();
@@ -328,6 +332,7 @@ void Reader::handle_read_reply(KeyReadReply&& reply) {
     shared.transfers.response_sizes().record(pending->quorum->read, bytes,
                                              max_unreserved_bytes(turn));
   }
+  // The response exceeded `max_bytes`, so the owner has sent only its size.
   if (reply.required_bytes != 0) {
     if (stage == Stage::kReadingOne || stage == Stage::kReadingQuorum)
       wait_for_bytes(reply.op, reply.required_bytes);
@@ -339,6 +344,8 @@ void Reader::handle_read_reply(KeyReadReply&& reply) {
     pending->now_ms = std::max(pending->now_ms, reply.now_ms);
   }
   const OpId op = reply.op;
+  // The executor has rejected the read, or has another partition version. kTooLarge is excluded,
+  // because it fails the request instead of causing another attempt.
   if (stage == Stage::kReadingOne && pending->quorum->home.is_required() &&
       node_or_self(reply.node, turn) == pending->quorum->home.executor() &&
       (reply.error ? reply.error->code != ErrorCode::kTooLarge : reply.has_version_changed)) {
@@ -433,7 +440,7 @@ void Reader::handle_quorum_read(OpId op, KeyReadReply&& reply) {
   try_merge_reads(op);
 }
 
-// Calls merge_reads() if the responses are sufficient. Returns false if more are needed.
+// Continues or fails the request if the responses are sufficient. Returns false if more are needed.
 bool Reader::try_merge_reads(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;

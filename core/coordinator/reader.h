@@ -13,7 +13,9 @@
 // the shard's byte budget (I8). Later reads make their reservation first (ResponseSizes).
 //
 // A program, such as Redis commands, is executed by one owner, which obtains the quorums itself
-// (H7). That executor is the home while nothing fails (home_route.h).
+// (H7). While nothing fails, that executor is the *home*, the owner that orders the placement's
+// Redis commands (home_route.h). A read with `all_replicas`, as for a backup, waits for all
+// reachable owners.
 //
 // A mutation that depends on the key's state begins with the same read (C16, D19). The result is
 // sent to the owner that will execute the mutation, the mutator.
@@ -50,7 +52,8 @@ class Reader : Component {
   void retry(OpId op);
 
  private:
-  // These two return the quorum that the request needs.
+  // These two set up `quorum` for a program, or for a read that merges entries. They return the
+  // number of owners that the request needs.
   uint8_t plan_program(AdmittedRequest& request, const Bucket& bucket, QuorumState& quorum) const;
   uint8_t plan_merge(AdmittedRequest& request, const Bucket& bucket, QuorumState& quorum) const;
   void read_next_replica(OpId op);

@@ -76,6 +76,7 @@ void Repairer::read_repair(const RequestState& pending, const MergedResponses& m
 // Without overlapping quorums, a request may see any replica's state, and must not wait for others.
 bool Repairer::try_check_removals(OpId op, MergedResponses& merged) {
   QuorumState& quorum = quorum_of(op);
+  // A mutation's read is strict (C16), unless the node context has caused it (`has_read_first`).
   if (!quorum.client_read.is_strict && !quorum.reads.wants_all_replicas &&
       !(quorum.write && !quorum.write->mutation.has_read_first))
     return false;
@@ -103,6 +104,7 @@ bool Repairer::try_check_removals(OpId op, MergedResponses& merged) {
   return true;
 }
 
+// `rejector` has rejected a push of `sender`, because no mutation explains their difference (D24).
 // The side with a majority is right, and the request is repeated without the other side. Without a
 // majority, it fails at its deadline. Either way, the rejector has started a scrub.
 void Repairer::handle_conflict(OpId op, OwnerMask rejector, OwnerMask sender) {
@@ -112,6 +114,8 @@ void Repairer::handle_conflict(OpId op, OwnerMask rejector, OwnerMask sender) {
   RemovalCheck& check = *quorum.reads.removal_check;
   OwnerMask& rejectors = check.rejectors[size_t(std::countr_zero(sender))];
   rejectors |= rejector;
+  // The rejector is outvoted if it is the mutator and rejects a confirmed removal. The sender is
+  // outvoted if a majority rejects its removal during the check.
   const bool is_confirmed = check.holders != 0 && quorum.stage == Stage::kRepairingOwner;
   if (!is_confirmed && !(quorum.reads.is_checking_removal() && is_majority(rejectors, quorum.sets)))
     return;
@@ -158,6 +162,7 @@ void Repairer::check_push_acks(OpId op) {
   QuorumState& quorum = quorum_of(op);
   const OwnerMask holders = up_to_date_owners(quorum);
   if (quorum.reads.is_checking_removal()) {
+    // The removal is valid once all responders that had the write, or a majority, have accepted it.
     if ((quorum.reads.removal_check->contestants & ~holders) != 0 &&
         !is_majority(holders, quorum.sets))
       return;
@@ -181,7 +186,7 @@ void Repairer::check_push_acks(OpId op) {
 }
 
 // A sender may be down, and gossip may have delivered its data anyway, so every other round repeats
-// the read.
+// the read. Without responders, as in the write-back after a mutation, there is no read to repeat.
 void Repairer::retry_push(OpId op) {
   QuorumState& quorum = quorum_of(op);
   if (quorum.reads.responders == 0 ||

@@ -28,8 +28,9 @@ class Repairer : Component {
 
   // Sends missing entries to the owners whose responses were stale. The client does not wait.
   void read_repair(const RequestState& pending, const MergedResponses& merged);
-  // If a responder has a write that the merge has removed, and the request must not act on a loss,
-  // begins a RemovalCheck and returns true. The check ends with another call of merge_reads().
+  // If a responder has a write that the merge has removed, another owner's disk may have lost it.
+  // For a strict or `all_replicas` request, this begins a RemovalCheck and returns true. The check
+  // ends with another call of merge_reads(), in which this adds the confirmed holders to `merged`.
   bool try_check_removals(OpId op, MergedResponses& merged);
   // Asks PushProgress::senders to send their entries to the owners that are not up to date.
   void push_entries(OpId op);

@@ -31,7 +31,7 @@ class Responder {
   AdmittedRequest pop_unblocked();
 
   // Releases the locks and sends the reply. Its causal context, which clients send back with later
-  // requests, is signed so that the cluster can verify it.
+  // requests, is signed so that the cluster can verify it, or omitted if it is too large.
   void respond(ClientId client, const LockRequest& locks, ClientReply&& reply, Turn& turn);
   // Like respond(), but holds the reply until release_held_reply() if the node context needs it.
   void complete(OpId op, const RequestState& pending, ClientReply&& reply, Turn& turn) {

@@ -39,6 +39,8 @@ bool has_obsolete_estimate(const RequestState& pending, const ResponseSizes& siz
   if (quorum.write && (!quorum.write->needs_read ||
                        payload_bytes(quorum.write->mutation) > max_unreserved_bytes(turn)))
     return false;
+  // The restart raises `retry_round`, so it is not repeated. Reads of named entries have no
+  // estimate. With `initial` 1, a result of 0 proves that a response was small.
   return quorum.retry_round == 0 && quorum.read.subkeys.empty() &&
          sizes.estimate(quorum.read, /*initial=*/1) == 0;
 }
@@ -76,6 +78,7 @@ void Retrier::check_deadlines() {
     } else if (pending.deadline_us <= now_us) {
       expired.push_back(op);
     } else if (pending.quorum && has_lost_executor(*pending.quorum, turn)) {
+      // A mutation may have been applied, so it fails at once. A read tries another owner.
       (pending.quorum->stage == Stage::kMutating ? expired : due).push_back(op);
     } else if (pending.quorum &&
                (pending.quorum->retry_us <= now_us - transfer_us ||
@@ -98,6 +101,7 @@ void Retrier::expire(OpId op) {
                                      "timed out waiting for replicas", "retry"}));
   }
   const QuorumState* quorum = pending.quorum ? &*pending.quorum : nullptr;
+  // A mutation without a QuorumState went straight to the local vnode or the membership actor.
   const bool sent = !quorum || quorum->may_be_applied();
   const bool unknown = mutates(pending.operation) && sent;
   if (!unknown && quorum && quorum->awaits_handoff()) {
@@ -132,6 +136,7 @@ void Retrier::retry(OpId op) {
     if (pending->quorum->write) return Writer(*this).write(renew_id(op), WriteStep::kChooseOwner);
     return Reader(*this).read(renew_id(op), ReadStep::kQuery);
   }
+  // The wait for a reservation has reached its limit (Component::wait_for_bytes()).
   if (pending->awaits_bytes) return fail(op, shared.concurrency.shed());
   if (needs_retry_budget(*pending) && !shared.concurrency.try_acquire_retry()) return;
   QuorumState& quorum = *pending->quorum;
@@ -154,6 +159,7 @@ void Retrier::apply_configuration(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
   const BucketId bucket = quorum.write ? quorum.write->mutation.bucket : quorum.read.bucket;
+  // The ID is 0 for an applied local mutation that the coordinator kept no copy of.
   if (bucket != 0 && !turn.configuration.bucket(bucket)) {
     if (!pending.current_database(turn.configuration)) return fail_bucket_dropped(op);
     // A Redis write overlaps a flush. If it has a result, it took effect just before the flush.
@@ -184,7 +190,7 @@ void Retrier::apply_configuration(OpId op) {
 // and read by a client, before the bucket was dropped.
 void Retrier::fail_bucket_dropped(OpId op) {
   const RequestState& pending = state_of(op);
-  // The read overlaps a FLUSHDB, and takes effect right after it.
+  // A Redis read overlaps a FLUSHDB, and takes effect right after it.
   if (!pending.quorum->read.program.empty())
     return finish(op, build_reply(pending, /*state=*/{}, /*has_more=*/false, /*last_subkey=*/{}));
   if (mutates(pending.operation) && pending.quorum->may_be_applied()) {

@@ -4,7 +4,8 @@
 // A retry depends on the request's Stage (state/request_state.h). The mutator is the owner that
 // executes a mutation, and a push asks one owner to send entries to others. renew_id() starts a new
 // attempt, which ignores the responses to earlier ones. To shed a request is to reject it because
-// of overload.
+// of overload. A Redis request runs on one owner, its executor (state/home_route.h). A flush
+// (FLUSHDB) replaces its bucket with an empty one.
 #pragma once
 
 #include "core/coordinator/component.h"

@@ -32,7 +32,7 @@ ClientError bucket_not_found() {
 }
 
 // Without a majority, this node may have missed the creation of the database with higher quorums.
-// That cannot happen with two members, because it then needs both (H9).
+// That cannot happen with two members, because the creation then needs both (H9).
 std::optional<ClientError> check_bucket(const Bucket* bucket, const Turn& turn) {
   if (!bucket) return bucket_not_found();
   const Configuration& configuration = turn.configuration;
@@ -67,6 +67,7 @@ bool is_granted(const ClientRequest& request, const Configuration& configuration
 
 ClientError permission_error(const ClientRequest& request, const Configuration& configuration) {
   const std::string_view bucket = bucket_acted_on(request);
+  // Report the first permission that is missing: the operation's own, then read, then script.
   Permission missing = basic_permission(request);
   if (request.returns_data && has_permission(configuration, request.user, missing, bucket))
     missing = Permission::kRead;
@@ -90,7 +91,8 @@ std::optional<ClientError> check_ready(Operation operation, const Turn& turn) {
     return rejected(ErrorCode::kLeftCluster, "this node has left its cluster",
                     "send the request to a member of the cluster");
   }
-  // The other members may not know this node yet, and would drop a command sent to a home.
+  // The other members may not know this node yet, and would drop a command that it sends to the
+  // key's home, the owner that executes its Redis commands.
   if (is_redis(operation) &&
       turn.configuration.member(turn.node)->status == MemberStatus::kJoining) {
     return rejected(ErrorCode::kNotReady, "the node is still joining its cluster",

@@ -16,7 +16,8 @@
 namespace vordb::coordinator {
 
 ClientError bucket_not_found();
-// Returns an error if `bucket` is null, or is an unopened Redis database that must not be used.
+// Returns an error if `bucket` is null, or is an unopened Redis database while this node cannot
+// reach a majority. A numbered database is unopened until its first write creates it (H9).
 std::optional<ClientError> check_bucket(const Bucket* bucket, const Turn& turn);
 
 // Returns the bucket name in the request's `config`, or else its `bucket`.

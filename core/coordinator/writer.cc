@@ -22,7 +22,8 @@ bool can_try_other_owner(ErrorCode code) {
          code == ErrorCode::kCorrupt || code == ErrorCode::kDiskFull;
 }
 
-// Returns the sorted subkeys of the entries that a mutation acts on. Empty means the whole key.
+// Returns the sorted subkeys of the entries that a mutation acts on. Empty means the whole key. The
+// meta entry holds the expiration time of a set or counter.
 std::vector<std::string> dependencies(const KeyMutation& mutation, const Bucket& bucket,
                                       const Turn& turn) {
   const types::DataType& type = types::data_type(bucket);
@@ -168,6 +169,7 @@ void Writer::start(AdmittedRequest&& request, const Bucket& bucket) {
       needs_home(request)
           ? turn.configuration.home(mutation.placement, turn.site.id).node == turn.node
           : any_owner && !should_avoid_local(mutation.placement);
+  // The read quorum that precedes the mutation, obtained here or by the executor. 0: none.
   const uint8_t r = read_first ? bucket.config.read_quorum : mutation.quorums.read;
   if (w == 1 && r == 0 && !is_large && is_local && is_local_quorum(mutation.placement, turn)) {
     mutation.timeout_ms = pending.apply_timeout_ms(turn);
@@ -235,6 +237,7 @@ void Writer::retry(OpId op) {
 // reply. Its acknowledgements are then collected again under the new version (C13).
 void Writer::adopt_new_owners(OpId op) {
   QuorumState& quorum = quorum_of(op);
+  // A removal check (D24) also uses kWritingBack, but precedes the mutation and repeats its read.
   if (quorum.stage == Stage::kMutating) {
     quorum.write->ignore_acks = true;
     quorum.write->mutation_holders = 0;
@@ -290,7 +293,6 @@ bool Writer::try_begin_attempt(OpId op) {
 bool Writer::try_confirm_mutator(OpId op, const MergedResponses& merged) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
-  // The meta entry holds the expiration time of a set or counter.
   const crdt::Entry* meta = merged.state->find(crdt::meta_subkey());
   if (meta && !quorum.read.subkeys.empty()) {
     const uint64_t now_ms = shared.hlc.at(turn.env.clock.now()).ms();
@@ -363,6 +365,7 @@ void Writer::send_mutation(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
   if (!turn.configuration.bucket(quorum.write->mutation.bucket)) return restart_after_flush(op);
+  // Later reads of the key can then reserve its size in advance.
   if (const uint64_t bytes = quorum.write->mutation.value.size();
       bytes > max_unreserved_bytes(turn))
     shared.transfers.response_sizes().record(quorum.read, bytes, max_unreserved_bytes(turn));
@@ -470,7 +473,7 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
     if (quorum.home.have_all_failed(quorum.sets)) return fail(op, *quorum.error);
     return write(renew_id(op), WriteStep::kChooseOwner);
   }
-  // With `needs_read`, the owner may lack writes that this node has shown to clients (D19).
+  // With `reply.needs_read`, the owner may lack writes that this node has shown to clients (D19).
   if (try_plan_read_first(quorum, reply)) return write(renew_id(op), WriteStep::kChooseOwner);
   if (reply.needs_read) {
     // An attempt on a suspected owner would turn the rejection into an unknown outcome.

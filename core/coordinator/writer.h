@@ -6,7 +6,8 @@
 // A mutation that an owner rejects was not applied there and never will be, so the next owner is
 // tried. A mutation without a reply may have been applied, so no other owner is tried. It is resent
 // only if it has an idempotency key (`request_token`), and only to the same owner, which detects
-// the duplicate. For a Redis command, a HomeRoute chooses the owners instead (home_route.h).
+// the duplicate. Redis commands are sent as a *program*, which the placement's *home* executes
+// unless it has failed (home_route.h). A flush (FLUSHDB) replaces their bucket with an empty one.
 #pragma once
 
 #include "core/coordinator/component.h"
@@ -35,7 +36,7 @@ class Writer : Component {
   void retry(OpId op);
   // Call when QuorumState::sets has a new partition version (C11).
   void adopt_new_owners(OpId op);
-  // Starts a mutation whose bucket is gone again in the bucket that has replaced it, or fails it.
+  // Restarts a mutation in the bucket that has replaced its own. Fails it if there is none.
   void restart_after_flush(OpId op);
 
  private:

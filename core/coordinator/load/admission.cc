@@ -76,6 +76,7 @@ void ResponseSizes::record(const KeyRead& read, uint64_t bytes, uint64_t max_sma
   if (keys_.size() >= kMaxEntries) keys_.clear();
   if (bytes <= max_small_bytes) bytes = 0;
   uint64_t& expected = buckets_[make_key(read.bucket, read)];
+  // A small response in a bucket of small values needs no record for its key.
   if (bytes == 0 && expected == 0 && !keys_.contains(make_key(read.key_hash, read))) return;
   const auto [key, is_new] = keys_.try_emplace(make_key(read.key_hash, read), 0);
   const bool became_large = key->second == 0 && bytes != 0;

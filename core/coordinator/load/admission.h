@@ -172,7 +172,8 @@ class ResponseSizes {
  private:
   static constexpr size_t kMaxEntries = 16384;
 
-  // A bucket ID or key hash, and the order of magnitude of the page length.
+  // A bucket ID or key hash, and a size class: 0 for a whole key, or else 1 plus the number of bits
+  // of the page length.
   using Key = std::pair<uint64_t, uint8_t>;
   static Key make_key(uint64_t id, const KeyRead& read);
 

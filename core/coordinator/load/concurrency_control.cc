@@ -47,6 +47,7 @@ void ConcurrencyControl::record_completion(const RequestState& pending, bool has
   if (pending.is_exempt) --exempt_count_;
   if (pending.is_exempt || !row_of(pending.operation).is_key_op) return;
   const uint64_t now_us = turn.env.clock.monotonic_us();
+  // Skip failures other than a timeout that waited for a responsive replica.
   if (has_failed && (now_us < pending.deadline_us || !pending.quorum ||
                      !awaits_responsive_replica(*pending.quorum, turn)))
     return;

@@ -54,7 +54,8 @@ class ConcurrencyControl {
   // Frees the request's slot, and records its latency if that reflects the load.
   void record_completion(const RequestState& pending, bool has_failed, size_t in_flight,
                          const Turn& turn);
-  // Gives the slot of a request that waits for the ByteBudget to a small request.
+  // Gives the slot of a request that waits for the ByteBudget to a small request, unless
+  // max_requests_in_flight requests are exempt already.
   void exempt_transfer(RequestState& pending, const Turn& turn);
   // Frees the slots of the requests that wait only for unresponsive replicas (I10).
   void exempt_stuck_requests(OpTable<RequestState>& requests, const Turn& turn);

@@ -8,8 +8,8 @@ namespace vordb::coordinator {
 
 namespace {
 
-// Whether the transfer runs alone on its shard. The budget cannot reduce the concurrency of such
-// transfers any further, so they are subject to TransferBackoff.
+// Whether no second transfer of this size fits into the shard's budget. The budget cannot reduce
+// the concurrency of such transfers any further, so they are subject to TransferBackoff.
 bool is_exclusive_transfer(const RequestState& pending, const Turn& turn) {
   return pending.transfer_bytes > shard_byte_budget(turn) / 2;
 }

@@ -8,7 +8,8 @@ namespace vordb::coordinator {
 
 namespace {
 
-// The penalties of an owner; the lowest total wins. The home needs no penalty to be preferred.
+// The penalties of an owner; the lowest total wins. A stale owner has reported that it lacks
+// writes. A stopping one is shutting down, but keeps its rank if it is still the home.
 constexpr int kNotHomePenalty = 1;
 constexpr int kStoppingPenalty = 2;
 constexpr int kStaleOwnerPenalty = 4;

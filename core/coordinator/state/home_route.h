@@ -1,6 +1,7 @@
-// Chooses the owner that executes a Redis request (H3, H4). That is the placement's home, unless it
-// has failed. All coordinators then prefer the same other owner, so that commands usually stay in
-// one order during a failure too.
+// Chooses the owner that executes a Redis request (H3, H4). That is the placement's *home*, unless
+// it has failed. The home is the owner that the configuration names to execute all Redis commands
+// of the placement, which puts them in one order. After its failure, all coordinators prefer the
+// same other owner, so that commands usually stay in one order.
 #pragma once
 
 #include "core/api/home.h"
@@ -23,18 +24,20 @@ class HomeRoute {
   NodeNumber executor() const { return executor_; }
   HomeRole role() const { return role_; }
 
-  // Chooses and returns the executor. Returns 0 if no owner is left; the next call starts over.
+  // Chooses and returns the executor. Returns 0 if no owner is left, and the next call then starts
+  // over. Also returns 0 if the home is unavailable while this node is reconnecting after a pause.
   NodeNumber choose(const OwnerSets& sets, PlacementId placement, const Turn& turn);
   // Records that `node` has rejected the request. Returns true if another owner should be tried
   // now, and false if the same one should be tried again at the next tick.
   bool record_rejection(const OwnerSets& sets, NodeNumber node, const ClientError& error);
-  // Gives up on an executor that has not served a read in time, unless it is the only choice.
+  // Gives up on an executor that has not served a read in time, unless it is the only choice. At
+  // most one executor is abandoned until reset().
   void abandon_executor(const OwnerSets& sets, const Turn& turn);
   // Whether every owner has reported a failure, so that waiting is pointless.
   bool have_all_failed(const OwnerSets& sets) const {
     return failed_ != 0 && (sets.owners & sets.members & ~failed_) == 0;
   }
-  // Forgets the rejections. Call when the owners change.
+  // Forgets the rejections and the abandoned executor. Call when the owners change.
   void reset() { failed_ = stale_ = late_ = 0; }
 
  private:
@@ -42,7 +45,7 @@ class HomeRoute {
   NodeNumber executor_ = 0;
   OwnerMask failed_ = 0;  // the owners that have reported ReplicaProblem::kFailed
   OwnerMask stale_ = 0;   // those that have reported ReplicaProblem::kStale
-  OwnerMask late_ = 0;    // those that were abandoned
+  OwnerMask late_ = 0;    // the one that was abandoned
   VORDB_FIELDS(HomeRoute, role_, executor_, failed_, stale_, late_)
 };
 

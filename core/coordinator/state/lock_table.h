@@ -49,9 +49,9 @@ struct LockRequest {
   VORDB_FIELDS(LockRequest, items)
 };
 
-// Returns the locks that a request on `bucket` needs. `bucket` must not be empty. Pings and
-// requests without a connection need none. Set `in_order` if a mutation would go directly to the
-// key's only replica (see LockMode::kMutationInOrder).
+// Returns the locks that a request needs. `bucket` is the name, even for a default bucket. Pings,
+// broadcasts and requests without a connection need none. Set `in_order` if a mutation would go
+// directly to the key's only replica (see LockMode::kMutationInOrder).
 LockRequest locks_for_request(const ClientRequest& request, std::string_view bucket, bool in_order);
 
 // A request and the locks that it holds until its reply is sent.

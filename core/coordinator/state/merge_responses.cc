@@ -43,6 +43,7 @@ std::vector<std::string> all_subkeys(std::span<const OwnerResponse> responses,
   return subkeys;
 }
 
+// `baseline` holds the totals of a counter that a deletion has reset.
 bool has_same_state(const Entry& a, const Entry& b) {
   return a.live == b.live && a.baseline == b.baseline;
 }
@@ -72,6 +73,7 @@ struct EntryVersions {
     });
     if (equal) return entries[0];
     Entry result = *entries[0];
+    // Each merge adds the other side's base to the result's context, so the first base suffices.
     for (size_t i = 1; i < entries.size(); ++i) {
       result = crdt::merge(kind, {result, responses[0].base}, filled(i));
     }
@@ -79,7 +81,8 @@ struct EntryVersions {
   }
 
   // Whether owner `i` has seen every dot that the merge removed. Registers and counters keep only
-  // their highest dot, so this matters only for elements, meta entries and Redis members.
+  // their highest dot, so this matters only for elements, expiration (meta) entries and Redis
+  // members.
   bool has_seen_removed(size_t i, const Entry& result) const {
     if (!crdt::keeps_all_dots(kind)) return true;
     for (const SharedEntry& other : entries) {

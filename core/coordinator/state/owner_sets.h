@@ -1,7 +1,7 @@
 // Decides whether a group of replicas forms a quorum (C11, C13, C14). OwnerSets lists the nodes
-// that own (store a replica of) one placement (a partition at one replication factor) in one site.
-// While the partition moves to other nodes, there are two owner sets, the current and the next, and
-// a request needs a quorum in both.
+// that own (store a replica of) one placement (a partition at one replication factor) in one site
+// (data center). While the partition moves to other nodes, there are two owner sets, the current
+// and the next, and a request needs a quorum in both.
 //
 // A node that was removed from the cluster stays in the sets, so that the quorum size does not
 // shrink, but its responses never count. A node that returns with another disk gets a new node

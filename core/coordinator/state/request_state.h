@@ -5,7 +5,8 @@
 // set element, each identified by a subkey. To push entries is to send them from one owner to
 // another on the coordinator's request. merge_responses.h defines when an owner is "up to date".
 // To write back entries is to push them until W owners hold them. A partition has two owner sets
-// while it moves. The ByteBudget limits the total size of the large values in flight.
+// while it moves. The ByteBudget limits the total size of the large values in flight. The home of a
+// placement is the owner that executes its Redis commands (home_route.h).
 #pragma once
 
 #include <algorithm>
@@ -45,7 +46,7 @@ enum class Stage : uint8_t {
 // The owners without the write push the entry, and the others accept or reject the removal.
 struct RemovalCheck {
   OwnerMask contestants = 0;         // the responders that have the write
-  std::vector<OwnerMask> rejectors;  // for each sender in `sets.nodes`
+  std::vector<OwnerMask> rejectors;  // by sender's index: the owners that rejected its push
   OwnerMask holders = 0;             // the owners that have the removal; 0 until it is confirmed
   VORDB_FIELDS(RemovalCheck, contestants, rejectors, holders)
 };
@@ -254,7 +255,7 @@ struct RequestState {
   uint64_t now_ms = 0;             // reads: the time at which expiry is evaluated
   uint64_t partition_version = 0;  // the version of the owner sets that the request was sent with
   BucketId quorum_bucket = 0;      // the bucket whose quorum applies; 0: the request has its own
-  std::string database;            // the bucket's name, for a Redis write, which outlasts a flush
+  std::string database;            // the bucket's name, for a Redis write, to find it after a flush
   RequestTimer timer;
   Box<QuorumState> quorum;
   Box<ListingState> listing;

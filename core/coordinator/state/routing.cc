@@ -104,7 +104,8 @@ uint64_t network_time_us(const QuorumState& quorum, const Turn& turn) {
   const auto quorum_us = [&](size_t size) { return times_us[std::min(size, times_us.size() - 1)]; };
   const uint64_t read_us =
       std::max(quorum_us(quorum.responses_needed), time_us(quorum.home.executor()));
-  // The executor's distances to the other owners are unknown, so the longest one is assumed.
+  // The owner that executes a program needs a round trip for each quorum above 1. Its distances to
+  // the other owners are unknown, so the longest one is assumed.
   const OwnerQuorums& obtained = quorum.owner_quorums();
   const uint64_t owner_us =
       times_us.back() * (uint64_t{obtained.read > 1} + uint64_t{obtained.write > 1});

@@ -1,6 +1,7 @@
 // Finds the owners of a key, and chooses among them by their health. A placement is a partition at
 // one replication factor. While it moves, it has next owners too, and needs a quorum among both the
-// current and the next ones.
+// current and the next ones. Redis commands are sent as a *program* to one owner, normally the
+// placement's *home* (home_route.h). A *site* is a data center, and quorums count within one.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +15,7 @@
 namespace vordb::coordinator {
 
 // Returns the bucket that the request names, or null. For a Redis request, that may be a database
-// that has not been opened yet (H9).
+// that is unopened: its ID is reserved, but no write has created it yet (H9).
 inline const Bucket* named_bucket(const ClientRequest& request,
                                   const Configuration& configuration) {
   const Bucket* bucket = configuration.bucket(std::string_view(request.bucket));
@@ -28,7 +29,7 @@ inline bool needs_home(const ClientRequest& request) {
          (mutates(request.operation) || (!request.allows_stale && !request.all_replicas));
 }
 
-// Returns the quorums that the owner obtains which executes a program or listing in `bucket` (H7).
+// Returns the quorums that the executing owner obtains for a program or listing in `bucket` (H7).
 // They are 0 for the types that run no programs. `r` is that of the request, or 0.
 OwnerQuorums owner_quorums(const Bucket& bucket, uint32_t r);
 
@@ -66,8 +67,9 @@ OwnerMask suspected_replicas(const OwnerSets& sets, const Turn& turn);
 NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask excluded,
                           bool self_last, const Turn& turn);
 
-// Returns the replicas to query first for a read quorum. Slow and partly connected ones are omitted
-// if the others suffice, because a replica that responds may have to repair other replicas.
+// Returns the replicas to query first for a read quorum. Slow and partly connected ones (which
+// cannot reach another replica) are omitted if the others suffice, because a replica that responds
+// may have to repair other replicas.
 OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn);
 
 // Returns the time that the request must spend on distant links, however low the load is.

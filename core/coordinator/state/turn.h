@@ -37,9 +37,9 @@ struct Turn {
   bool clock_ahead = false;   // the wall clock is too far ahead to accept mutations (C33)
   LocalVnodes& vnodes;        // serves cached reads without a message
   bool disk_stalled = false;  // the disk is stalled, so this node's vnodes reject requests
-  LocalSite site = {};        // requests involve only the owners in this site (S2)
-  const std::map<NodeNumber, MemberEndpoint>* endpoints = nullptr;  // of the other members
-  PauseState pause = {};
+  LocalSite site = {};        // requests involve only the owners in this data center (S2)
+  const std::map<NodeNumber, MemberEndpoint>* endpoints = nullptr;  // the peers' processes
+  PauseState pause = {};  // whether this shard was recently suspended
 };
 
 // Messages between the actors of one node carry node number 0, which stands for this node.
@@ -69,8 +69,8 @@ inline uint64_t timeout_us(Operation operation, const Turn& turn) {
                                     : turn.options.read_quorum_timeout_ms);
 }
 
-// The delay before retry number `round`, with exponential backoff. Capping the exponent
-// prevents an overflow.
+// The delay before retry number `round`, with exponential backoff. It includes the longest round
+// trip within the site. Capping the exponent prevents an overflow.
 inline uint64_t retry_delay_us(uint8_t round, const Turn& turn) {
   if (turn.env.buggify(CoordinatorFaultPoint::kRetryWithoutDelay)) return 0;
   return turn.peers.site_round_trip_us +
