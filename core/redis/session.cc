@@ -355,8 +355,8 @@ ClientRequest Session::make_database_request(Operation operation) const {
 
 ClientRequest Session::key_request(const Command& command, Arguments arguments,
                                    std::string encoded) {
-  ClientRequest request = make_database_request(command.runs_on_owner() ? Operation::kRedisWrite
-                                                                        : Operation::kRedisRead);
+  ClientRequest request = make_database_request(command.runs_as_mutation() ? Operation::kRedisWrite
+                                                                           : Operation::kRedisRead);
   request.key = stored_key(first_key(command, arguments));
   request.runs_script = command.has(Command::kScript);
   request.is_read_only = request.runs_script && !command.has(Command::kWrites);

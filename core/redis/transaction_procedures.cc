@@ -209,7 +209,7 @@ ClientRequest program_request(Job& job, Queue commands, std::string_view program
   bool writes = false;
   for (const QueuedCommand& each : commands) {
     if (!each.accesses_data()) continue;
-    if (each.command->runs_on_owner()) request.operation = Operation::kRedisWrite;
+    if (each.command->runs_as_mutation()) request.operation = Operation::kRedisWrite;
     request.runs_script |= each.command->has(Command::kScript);
     writes |= each.command->has(Command::kWrites);
     request.returns_data |= returns_data(*each.command, each.arguments());

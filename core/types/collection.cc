@@ -124,6 +124,7 @@ std::optional<Hlc> Collection::entry_due_time(const crdt::Entry&) const { return
 
 Edit Collection::purge(const LoadedKey& key, const Stamp& stamp, Hlc) const {
   Edit edit = remove_entries(key, /*seen=*/nullptr, stamp);
+  // Unlike the steps of a deletion, those of a purge do not overlap.
   if (key.has_more()) edit.resume_after = key.page_end;
   if (!edit.changes.empty()) attach_expiry(edit, key.state, stamp.hlc);
   return edit;

@@ -1,8 +1,9 @@
 // The base class of the types whose keys consist of any number of entries, such as sets and
 // counters. It implements deletion and expiry. In a bucket with a TTL, a key has an additional
-// entry with its expiration time (the "meta" entry), which effective updates extend. A purge is the
-// mutation that removes the entries of an expired key. To attach an entry is to replicate it with a
-// mutation that does not change it. A large key is deleted in steps: one mutation per page.
+// entry with its expiration time (the "meta" entry), which each update that changes the key renews.
+// A purge is the mutation that removes the entries of an expired key. To attach an entry is to
+// replicate it with a mutation that does not change it. A large key is deleted in steps: one
+// mutation per page.
 #pragma once
 
 #include <span>
@@ -23,8 +24,8 @@ class Collection : public DataType {
   Edit purge(const LoadedKey& key, const Stamp& stamp, Hlc stable_time) const final;
 
  protected:
-  // If a partly deleted key would show a value that it never had, all entries must be in the
-  // header.
+  // A subclass passes its Layout. Members are deleted page by page, and the header in one step. A
+  // type such as a counter, whose value would be wrong in between, must therefore have no members.
   using DataType::DataType;
   ~Collection() = default;
 

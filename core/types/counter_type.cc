@@ -20,9 +20,8 @@ Edit overflow(const char* message, const char* hint) {
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class CounterType final : public Collection {
  public:
-  // All entries are in the header, so a deletion takes one step. A partly reset counter would show
-  // a
-  // value that it never had.
+  // All entries are in the header, which ends after their tag, crdt::kCounterTag (2). A deletion
+  // thus takes one step; a partly reset counter would show a value that it never had.
   constexpr CounterType() : Collection({.header_end = "\x03"}) {}
 
   Edit drop(KeyState& state, std::string_view subkey, const Stability& stability) const override {
@@ -53,6 +52,7 @@ class CounterType final : public Collection {
     return reply;
   }
 
+  // The header, which Collection always loads for a type without members, is the whole counter.
   void plan_update(const KeyMutation&, const PlanContext&, LoadPlan&) const override {}
 
   Edit update(const KeyMutation& mutation, KeyState& state, const Stamp& stamp) const override {
@@ -67,7 +67,8 @@ class CounterType final : public Collection {
     if (!sum.fits_int64())
       return overflow("counter value would overflow a signed 64-bit integer", "");
     std::string subkey = crdt::counter_subkey(stamp.dot.replica);
-    // Otherwise every restart would add an entry to the counter.
+    // A vnode takes a new replica ID at each start. If possible, it continues the entry of one of
+    // its earlier IDs, so that restarts do not add entries to the counter (D13).
     const auto inherited =
         std::find_if(state.entries.begin(), state.entries.end(), [&](const KeyEntry& e) {
           return e.subkey != crdt::meta_subkey() &&

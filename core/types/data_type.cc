@@ -25,6 +25,7 @@ ReadQuery ReadQuery::of(const KeyRead& read) {
           .is_resp3 = read.is_resp3};
 }
 
+// A scan with an empty `begin` starts at the first subkey, so it reads the header too.
 MemberPlan DataType::plan_members(const Selection& selection, const MemberContext& context) const {
   MemberPlan plan{.covers_all_members = !layout_.has_members()};
   if (selection.scan != MemberScan::kNone && layout_.has_members()) {
@@ -34,9 +35,10 @@ MemberPlan DataType::plan_members(const Selection& selection, const MemberContex
     plan.covers_all_members = selection.begin.empty();
   }
   for (const std::string& subkey : selection.members) {
+    // A header that is loaded already includes its selected entries.
     if (!context.header || crdt::is_member(subkey)) plan.fetches.push_back({subkey});
   }
-  // Without the header, the entries would not be the whole key.
+  // A type without members has no scan, so only a loaded header makes its key complete.
   plan.covers_all_members &= context.header || layout_.has_members();
   return plan;
 }
@@ -93,8 +95,8 @@ ClientError replica_behind() {
           "this replica has not received all writes in the request's context yet", "retry"};
 }
 
-// The result is after `hlc`, because garbage collection assumes that all writes of an expired key
-// precede its expiry (D12).
+// A mutation may request an earlier time than the bucket's TTL gives. The result is after `hlc`,
+// because garbage collection assumes that all writes of an expired key precede its expiry (D12).
 uint64_t expiration_ms(const KeyMutation& mutation, const Bucket& bucket, Hlc hlc) {
   if (bucket.config.ttl_seconds == 0) return 0;
   const uint64_t latest_ms = hlc.ms() + bucket.ttl_ms();

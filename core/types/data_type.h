@@ -4,7 +4,7 @@
 // they are garbage. It has no state and performs no I/O.
 //
 // A subkey identifies an entry within its key. An Hlc is a hybrid logical clock timestamp. A causal
-// context lists the writes that a client has seen.  A key consists of a header and members
+// context lists the writes that a client has seen. A key consists of a header and members
 // (layout.h). A program is a request in the type's own language, such as a list of Redis commands.
 //
 // docs/internals/architecture.md explains how to add a type. Labels such as D11 refer to rules in
@@ -83,7 +83,7 @@ struct Stamp {
   crdt::Dot dot;
   Hlc hlc;                        // higher than every timestamp in the key
   const crdt::VnodeClock& clock;  // the mutations that the vnode has merged, excluding `dot`
-  // Whether the vnode has every mutation that its earlier generations will ever deliver (D9).
+  // Whether the vnode's retired replica IDs are sealed, so that it has all their mutations (D9).
   bool are_predecessors_sealed = false;
 };
 
@@ -99,15 +99,15 @@ struct WriteContext {
   bool is_sole_owner;                              // no other node stores the key
   uint64_t seed;                                   // LoadPlan::seed
 
-  // Set if another owner may be extending the TTL of a key that has expired here. Expiration
-  // times before this one are certain (R9).
+  // Set if another owner may be extending the TTL of a key that has expired here. Only expiration
+  // times before this one are certain to have taken effect (R9 in redis.md).
   std::optional<Hlc> certain_expiry_time = {};
   bool is_purged = false;  // Edit::needs_purge of an earlier attempt has been carried out
 
   // ---- for scripts
   Clock* clock = nullptr;
   const MemberLoader* load_member = nullptr;
-  ScriptCost script_cost = {};  // that of the previous attempts
+  ScriptCost script_cost = {};  // of the earlier runs, which lacked members and were discarded
   bool allows_blind_writes = false;
   bool is_disk_low = false;
 };
@@ -121,7 +121,7 @@ struct ReadQuery {
   std::span<const std::string> subkeys = {};   // see KeyRead
 
   std::string_view program = {};
-  const ParseMemo* parsed = nullptr;  // of `program`
+  const ParseMemo* parsed = nullptr;  // caches the parsed form of `program`
   bool is_resp3 = false;
 
   // ---- known after the load
@@ -157,7 +157,7 @@ class DataType {
   virtual uint16_t partition_of(std::string_view key, uint64_t key_hash, uint32_t ring_size) const;
   // Returns an error if the arguments do not suit the operation.
   virtual std::optional<ClientError> validate(const ClientRequest& request) const;
-  // Plans the reads of the selected members. A plan of any kind below leads to this call.
+  // Turns the selection of a LoadPlan, from any function below, into storage reads.
   virtual MemberPlan plan_members(const Selection& selection, const MemberContext& context) const;
 
   // ---- reads

@@ -52,7 +52,7 @@ struct Edit {
   std::optional<Hlc> new_due_time;
   // The edit removes expired data, so a later write must not be replicated without it (D12).
   bool is_purge = false;
-  // If set, the key was too large for one step. The next step resumes at this subkey.
+  // Set if the key was too large for one step. A purge resumes at this subkey, a deletion after it.
   std::optional<std::string> resume_after;
 
   // ---- for a client's mutation

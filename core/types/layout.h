@@ -33,7 +33,7 @@ struct Layout {
   bool runs_programs = false;
 
   bool has_members() const { return !members_end.empty(); }
-  // Whether a key is one entry, whose writes timestamps order.
+  // Whether a key is only one entry, as for a register.
   bool is_single_entry() const { return main_entry && !has_members(); }
 };
 
@@ -48,9 +48,9 @@ struct Fetch {
   std::string begin;
   std::string end = {};  // empty for one entry
   uint64_t limit = 0;    // the number of members still wanted; 0: all
-  Hlc since = {};        // entries whose Payload::instance is before this time are skipped
+  Hlc since = {};        // Redis: skips the entries of the key's lifetimes that began earlier
   // If not 0, the fetch picks existing members, as for SPOP, rather than reading a page. It may
-  // omit this many of them to save memory, and it continues in the next fetch.
+  // stop this many short of `limit` to save memory. The next fetch inherits the rest of `limit`.
   uint32_t sample_slack = 0;
   bool skips_removed = false;  // whether removed entries and reset counters are skipped
   bool is_skipping = false;    // the last read found no member, so the next uses a full page

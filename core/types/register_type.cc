@@ -17,6 +17,7 @@ namespace {
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class RegisterType final : public DataType {
  public:
+  // The register's subkey is empty. kMetaSubkey, a zero byte, serves only as the next higher one.
   constexpr RegisterType()
       : DataType({.main_entry = crdt::kRegisterSubkey, .header_end = crdt::kMetaSubkey}) {}
 
@@ -34,7 +35,8 @@ class RegisterType final : public DataType {
   }
 
   // A blind write does not load the old value. If that was a tombstone, its row stays in the
-  // garbage collection queue, and the garbage collector deletes the row when it is due.
+  // garbage collection queue until it is due. With a TTL, every value has such a row, and with a
+  // causal context, apply() must check the old dots, so these writes are not blind.
   LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const override {
     const bool is_blind = context.allows_blind_writes && context.bucket.config.ttl_seconds == 0 &&
                           !mutation.causal_context;

@@ -46,11 +46,13 @@ ClientReply list_elements(const ReadQuery& query, std::span<const KeyEntry> entr
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class SetType final : public Collection {
  public:
+  // The header is the meta entry (tag 0), and the members are the elements (crdt::kElementTag, 1).
   constexpr SetType()
       : Collection({.main_entry = crdt::kMetaSubkey, .header_end = "\x01", .members_end = "\x02"}) {
   }
 
-  // The scan of the first page includes the meta entry, for which the limit has room.
+  // `subkeys` selects single elements; otherwise the read is a page. The scan of the first page
+  // includes the meta entry, so the limit is raised by 1, unless that would overflow.
   LoadPlan plan_read(const ReadQuery& query, Random&) const override {
     if (!query.subkeys.empty())
       return {.needs_header = true, .selection = {{query.subkeys.begin(), query.subkeys.end()}}};

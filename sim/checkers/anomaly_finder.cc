@@ -51,7 +51,7 @@ bool is_too_large(const RedisModel& model) {
 bool is_read(const RedisCall& call) {
   return std::ranges::all_of(call.steps, [](const Step& step) {
     const redis::Command* const command = redis::find_command(step.command[0]);
-    return command && !command->runs_on_owner();
+    return command && !command->runs_as_mutation();
   });
 }
 
@@ -319,7 +319,7 @@ void AnomalyFinder::split_by_key(RedisCall::Step step, StepsByKey& steps) {
   if (has_failed &&
       (!is_script || is_redis_rejection(*step.reply) || step.reply->is_error("NOSCRIPT")))
     return;
-  if (!step.reply && !row->runs_on_owner()) return;
+  if (!step.reply && !row->runs_as_mutation()) return;
   const std::vector<std::string_view> views = redis::keys_of(*row, arguments);
   const std::vector<std::string> keys(views.begin(), views.end());
   for (size_t i = 0; i < keys.size(); ++i) {
@@ -343,7 +343,7 @@ void AnomalyFinder::split_by_key(RedisCall::Step step, StepsByKey& steps) {
     }
     if (known) {
       steps[key].push_back({*std::move(known), std::move(reply)});
-    } else if (row->runs_on_owner()) {
+    } else if (row->runs_as_mutation()) {
       steps[key].push_back({{anomalies::kUnknownWrite, key}});
     }
   }

@@ -21,8 +21,8 @@ constexpr const char* kNull = "$-1\r\n";
 ClientRequest redis_request(const std::string& command) {
   ClientRequest request;
   request.value = encode_inline_commands(command);
-  request.operation = redis::Program(request.value).runs_on_owner() ? Operation::kRedisWrite
-                                                                    : Operation::kRedisRead;
+  request.operation = redis::Program(request.value).runs_as_mutation() ? Operation::kRedisWrite
+                                                                       : Operation::kRedisRead;
   request.bucket = "redis-0";
   request.key = redis::stored_key("k");
   return request;

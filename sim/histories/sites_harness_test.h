@@ -92,8 +92,8 @@ struct Sites : ClusterHarness {
   static ClientRequest redis_request(const std::string& command) {
     ClientRequest request;
     request.value = encode_inline_commands(command);
-    request.operation = redis::Program(request.value).runs_on_owner() ? Operation::kRedisWrite
-                                                                      : Operation::kRedisRead;
+    request.operation = redis::Program(request.value).runs_as_mutation() ? Operation::kRedisWrite
+                                                                         : Operation::kRedisRead;
     request.bucket = "redis-0";
     const size_t begin = command.find(' ') + 1;
     request.key = redis::stored_key(command.substr(begin, command.find(' ', begin) - begin));

@@ -79,6 +79,8 @@ bool exceeds_dot_size(KeyEditor& editor) {
 std::optional<std::string> run_with_scripts(const Program& program, const KeyMutation& mutation,
                                             const LoadedKey& key, const WriteContext& context,
                                             KeyWriter& writer, Edit& edit) {
+  // If blind writes are allowed, no removed members are stored, so an empty summary means that
+  // there is nothing to load.
   const bool has_all_members =
       context.allows_blind_writes && redis::Summary::stored_in(key.state) == redis::Summary{};
   redis::ScriptRunner scripts({.loaded = {key.selection, context.seed, context.script_cost},
@@ -93,14 +95,15 @@ std::optional<std::string> run_with_scripts(const Program& program, const KeyMut
                                                    .seed = context.seed,
                                                    .scripts = &scripts});
   if (result) scripts.add_caught_errors(*result);
-  // Scripts use up the shard's budget for expanding mutations, so that the event loop turns
-  // after 2,000,000 instructions or 8 ms of them.
+  // The cost is converted to bytes of the shard's ExpansionBudget (16 MiB), so that further scripts
+  // wait for a later turn after about 2,000,000 instructions or 8 ms.
   const ScriptCost cost = scripts.cost();
   edit.expanded_bytes = std::max(8 * (cost.instructions - context.script_cost.instructions),
                                  2000 * (cost.cpu_us - context.script_cost.cpu_us));
   if (std::optional<ScriptProgress> next = scripts.next_run()) {
     edit.next_run = Box<ScriptProgress>(*std::move(next));
   } else if (!scripts.error().empty()) {
+    // Strips the prefix "ERR " or "OOM ".
     edit.error = rejected(ErrorCode::kBadRequest, scripts.error().substr(sizeof "ERR"), "");
     // Another owner may have free space, but only a cheap script is run there again.
     if (scripts.error().starts_with("OOM") && cost.instructions < 500'000 && cost.cpu_us < 10'000) {
@@ -130,7 +133,7 @@ class RedisType final : public DataType {
 
   std::optional<ClientError> validate(const ClientRequest& request) const override {
     const Program& program = request.parsed.parse<Program>(request.value);
-    if (program.is_valid() && program.runs_on_owner() == mutates(request.operation))
+    if (program.is_valid() && program.runs_as_mutation() == mutates(request.operation))
       return std::nullopt;
     return malformed_error();
   }
@@ -151,7 +154,7 @@ class RedisType final : public DataType {
 
   ClientReply read(const ReadQuery& query, const KeyState& state) const override {
     const Program& program = query.parsed->parse<Program>(query.program);
-    if (!program.is_valid() || program.runs_on_owner())
+    if (!program.is_valid() || program.runs_as_mutation())
       return ClientReply::from_error(malformed_error());
     if (query.is_too_large || (query.has_more && program.is_transaction()))
       return ClientReply::from_error(redis::too_large_error());
@@ -179,6 +182,7 @@ class RedisType final : public DataType {
   LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const override {
     const Program& program = program_of(mutation);
     if (!program.is_valid()) return {};
+    // A script that lacked members runs again with its extended selection.
     if (context.script)
       return {/*needs_header=*/true, context.script->selection, context.script->seed};
     const uint64_t seed = program.draw_seed(context.random);
@@ -224,7 +228,8 @@ class RedisType final : public DataType {
             key.state.bytes() + (result ? result->size() : redis::kMaxKeyReplyBytes);
       edit.needs_purge = writer.needs_purge() && !edit.next_run;
       if (edit.next_run || edit.error || edit.needs_purge) return edit;
-      // Other commands were already split by the size of their arguments.
+      // Only scripts, transactions and SPOP need the check. The client's node has split other
+      // commands by the size of their arguments.
       const bool may_exceed_dot =
           program.has(redis::Command::kScript) ||
           ((program.is_transaction() || key.selection.scan == MemberScan::kSample) &&
@@ -269,7 +274,8 @@ class RedisType final : public DataType {
     return drop_entry(*this, state, subkey);
   }
 
-  // No owner drops a header entry that visible data depends on.
+  // No owner drops a header entry that visible data depends on: a string with a visible value, or
+  // an expiry entry that is still pending or was written after the current key was created.
   bool may_be_dropped(crdt::EntryKind kind, const crdt::Entry& entry, const KeyState& key,
                       Hlc time) const override {
     if (kind == crdt::EntryKind::kRedisString)
@@ -292,6 +298,7 @@ class RedisType final : public DataType {
     const std::string_view end = key.has_more() ? key.page_end : redis::kMembersEnd;
     KeyEditor editor(key.state);
     KeyWriter writer(editor, stamp.clock, stamp.dot, stamp.hlc);
+    // If set, data that has expired before this time is purged ahead of the stable time (R9, D26).
     const Hlc purge_time = key.selection.purge_time;
     const KeyView stable = KeyView::at_stable_time(key.state, std::max(stable_time, purge_time));
     if (purge_time != Hlc{}) writer.purge_header(stable);
@@ -346,7 +353,9 @@ const DataType& redis_type() {
   return kType;
 }
 
-bool redis_commands_write(std::string_view commands) { return Program(commands).runs_on_owner(); }
+bool redis_commands_write(std::string_view commands) {
+  return Program(commands).runs_as_mutation();
+}
 
 void set_redis_permissions(ClientRequest& request) {
   const Program& program = request.parsed.parse<Program>(request.value);

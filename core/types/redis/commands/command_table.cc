@@ -397,6 +397,7 @@ std::string reference_row(const Command& command) {
                                    {Command::kScript, "`script`"}}) {
     if (command.has(flag)) permissions += concat({permissions.empty() ? "" : ", ", name});
   }
+  // The procedures of pub/sub and SLOWLOG require permissions that the flags do not express.
   if (command.group == CommandGroup::kPubSub && command.procedure != procedure::help &&
       command.procedure != procedure::unsubscribe)
     permissions = concat({command.name == "publish" ? "`write`" : "`read`", " on `redis-pubsub`"});
@@ -462,6 +463,7 @@ std::vector<std::string_view> keys_of(const Command& command, Arguments argument
   // These have no fixed key positions: an argument is the number of keys.
   if (command.procedure == procedure::sintercard || command.on_key == on_key::eval ||
       command.on_key == on_key::evalsha) {
+    // The number follows the script, or the name SINTERCARD. If it is invalid, there are no keys.
     const Arguments rest = arguments.subspan(command.on_key ? 2 : 1);
     const size_t count = size_t(parse_integer(rest[0]).value_or(0));
     if (count < rest.size()) keys.assign(rest.data() + 1, rest.data() + 1 + count);
@@ -475,6 +477,7 @@ std::vector<std::string_view> keys_of(const Command& command, Arguments argument
 
 std::string_view first_key(const Command& command, Arguments arguments) {
   if (command.keys.first != 0) return arguments[size_t(command.keys.first)];
+  // EVAL script numkeys [key ...]
   return arguments.size() > 3 && parse_integer(arguments[2]).value_or(0) > 0 ? arguments[3] : "";
 }
 

@@ -42,32 +42,37 @@ const char* to_string(CommandGroup group);
 // except its members, is always loaded. Argument 0 is the command name, and argument 1 is the key.
 enum class Needs : uint8_t {
   kHeader,      // only the header
-  kBlindWrite,  // like kHeader, but the old string only for options such as NX and GET
+  kBlindWrite,  // like kHeader, but may skip the old string unless NX, XX, GET or KEEPTTL is set
   kOneMember,   // the member named by argument 2
   kEachMember,  // the members named by all arguments from 2 on
   kEachField,   // the members named by arguments 2, 4 and so on
   kAllMembers,  // every member, one page at a time
   kPage,        // the members that follow the cursor in argument 2
   kSample,      // random members; argument 2 is their number
-  kDeletion,    // all stored data, even if it has expired or been overwritten
+  kDeletion,    // the members of all types, to remove them; a large key takes several steps
 };
 
 struct Command {
   enum Flag : uint16_t {
-    kReads = 1,             // requires the permission `read` on the database
-    kWrites = 2,            // requires the permission `write`
-    kAddsData = 4,          // rejected while disk space is low
-    kBeforeLogin = 8,       // allowed without authentication
-    kChangesSession = 16,   // waits for the connection's earlier commands
-    kNotQueued = 32,        // runs immediately, even between MULTI and EXEC
-    kAdmin = 64,            // requires the permission `admin`
-    kScript = 128,          // requires the permission `script`, and runs on an owner like a write
-    kOrdered = 256,         // like kChangesSession, but may precede an atomic transaction
+    kReads = 1,        // requires the permission `read` on the database
+    kWrites = 2,       // requires the permission `write`
+    kAddsData = 4,     // rejected while disk space is low
+    kBeforeLogin = 8,  // allowed without authentication
+    // Starts only after the connection's earlier commands have finished. Except for SELECT, it
+    // makes an atomic transaction (one on a single key) fail if a command on the key follows it.
+    kChangesSession = 16,
+    kNotQueued = 32,  // runs immediately, even between MULTI and EXEC
+    kAdmin = 64,      // requires the permission `admin`
+    // Requires the permission `script`. A script is sent as a mutation even if it only reads.
+    kScript = 128,
+    // Starts only after the connection's earlier commands have finished, but may appear anywhere in
+    // a transaction. That transaction then continues if its client disconnects.
+    kOrdered = 256,
     kForSubscribers = 512,  // allowed on a RESP2 connection that has subscriptions
   };
   // The indexes of the keys among the arguments. A negative `last` counts from the end.
   struct KeyPositions {
-    int8_t first = 0;  // 0: the command has no keys
+    int8_t first = 0;  // 0: no keys, or an argument gives their number (EVAL, SINTERCARD)
     int8_t last = 0;
     int8_t step = 0;
   };
@@ -85,7 +90,8 @@ struct Command {
   std::string_view summary;
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
-  bool runs_on_owner() const { return has(kWrites) || has(kScript); }
+  // Whether a request with this command is a kRedisWrite rather than a kRedisRead.
+  bool runs_as_mutation() const { return has(kWrites) || has(kScript); }
   // The type whose members the command reads.
   Type member_type() const { return group == CommandGroup::kSet ? Type::kSet : Type::kHash; }
   bool accepts(size_t arguments) const {

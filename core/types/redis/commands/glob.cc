@@ -8,6 +8,7 @@ namespace vordb::redis {
 
 namespace {
 
+// A call costs kStepsPerCall, and raises the budget by kStepsPerText and kStepsPerByte per byte.
 constexpr int64_t kStepsPerCall = 16;
 constexpr int64_t kStepsPerText = 1024;
 constexpr int64_t kStepsPerByte = 8;

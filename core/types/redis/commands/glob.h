@@ -1,4 +1,4 @@
-// The glob-style patterns of KEYS, SCAN and CONFIG GET. Unlike fnmatch(), they match any bytes.
+// The glob-style patterns of KEYS, SCAN, PSUBSCRIBE etc. Unlike fnmatch(), they match any bytes.
 #pragma once
 
 #include <cstdint>

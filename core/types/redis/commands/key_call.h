@@ -35,10 +35,11 @@ struct RunContext {
   std::string_view page_end = {};    // the subkey at which the next page starts; empty: last page
   ScriptRunner* scripts = nullptr;   // required if a command is a script
   int64_t scan_steps = 0;            // the work of the request's SSCAN and HSCAN commands so far
-  uint64_t repeated_samples = 0;     // the members that it has picked with repetition, if read-only
+  uint64_t repeated_samples = 0;     // counts toward kMaxRepeatedSamples
 };
 
-// No budget sums the work of the reads in a turn, so the session splits a larger sample.
+// The most members that a read may pick with repetition (SRANDMEMBER or HRANDFIELD with a negative
+// count). Nothing else bounds that work in a turn, so the client's node splits a larger sample.
 inline constexpr uint64_t kMaxRepeatedSamples = 50'000;
 
 // One invocation of a command on one key; the argument of the function that implements it.
@@ -46,7 +47,7 @@ struct KeyCall {
   const Command& command;
   Arguments args;      // the command's name is at index 0
   const KeyView& key;  // the type, value and expiration time before the command
-  KeyWriter* writer;   // null unless the command writes
+  KeyWriter* writer;   // null if the request is a read
   ReplyWriter& out;
   RunContext& context;
 

@@ -33,7 +33,8 @@ bool put_member(KeyCall& call, size_t index, std::string_view value) {
   return is_new;
 }
 
-// Returns the loaded members from the subkey `begin` on, in the order of a reply (R10).
+// Returns the loaded members from the subkey `begin` on. As in Redis, the fields of a small hash
+// are in insertion order (R10). Other members are in storage order.
 std::vector<std::string_view> listed_members(const KeyView& key, std::string_view begin) {
   std::vector<std::string_view> members = key.members(begin);
   if (key.type() != Type::kHash || members.size() > kMaxOrderedFields) return members;
@@ -132,7 +133,8 @@ void scan(KeyCall& call) {
   if (call.key.exists()) {
     const ScanOptions options = parse_scan_options(call.args.subspan(3), /*allows_type=*/false);
     if (!options.error.empty()) return call.out.error(options.error);
-    // A filter keeps the reply small, so its size does not limit the scans of a transaction.
+    // MATCH can keep the replies small, so their size limit does not bound the work of a
+    // transaction with many scans. That work is counted in steps of GlobMatcher.
     constexpr int64_t kMaxScanSteps = 20'000'000, kStepsPerMember = 100;
     if (call.context.scan_steps > kMaxScanSteps)
       return call.out.error(

@@ -112,6 +112,7 @@ void add_to_selection(Selection& all, const Command& command, Arguments argument
 size_t member_count(const Command& command, Arguments arguments) {
   size_t count = 0;
   for_each_named_member(command, arguments, [&](std::string_view) { ++count; });
+  // SPOP with a count.
   if (command.needs == Needs::kSample && command.has(Command::kWrites) && arguments.size() == 3)
     count = size_t(std::clamp<int64_t>(parse_integer(arguments[2]).value_or(0), 0, INT32_MAX));
   return std::max<size_t>(count, 1);
@@ -128,6 +129,7 @@ std::string size_error(const Command& command, Arguments arguments) {
     if (bytes.size() > limit && error.empty()) error = oversize_error(what, bytes.size(), limit);
   };
   if (command.name.starts_with("eval")) check("script", arguments[1], kMaxScriptBytes);
+  // SCRIPT LOAD checks the syntax with an EVAL_RO that adds a short prefix, which must fit too.
   if (command.name == "script|load") check("script", arguments[2], kMaxScriptBytes - 16);
   for (const std::string_view key : keys_of(command, arguments)) check("key", key, kMaxKeyBytes);
   for_each_named_member(command, arguments, [&](std::string_view name) {
@@ -155,13 +157,15 @@ bool returns_data(const Command& command, Arguments arguments) {
 }
 
 bool writes_and_returns_value(const Command& command, Arguments arguments) {
-  if (!command.runs_on_owner()) return false;
+  if (!command.runs_as_mutation()) return false;
+  // Scripts, GETSET, GETDEL, GETEX, SPOP, and SET with the option GET.
   return command.has(Command::kScript) || command.name.starts_with("get") ||
          command.needs == Needs::kSample || has_set_option(command, arguments, {"get"});
 }
 
 bool has_one_key(const Command& command, Arguments arguments) {
   const auto [first, last, step] = command.keys;
+  // Of the commands without key positions, only scripts have a single-key function.
   if (first == 0) return command.on_key && command.accepts(arguments.size());
   if (arguments.size() <= size_t(first)) return false;
   const size_t end = last < 0 ? arguments.size() : std::min(arguments.size(), size_t(last) + 1);
@@ -205,6 +209,7 @@ size_t Program::distinct_members() const {
     const size_t before = names.size();
     for_each_named_member(*step.command, step.arguments,
                           [&](std::string_view name) { names.push_back(name); });
+    // A command that scans members, such as SPOP or DEL, names none.
     if (names.size() == before && needs != Needs::kHeader && needs != Needs::kBlindWrite)
       unnamed += member_count(*step.command, step.arguments);
     // So many names are not worth sorting, and make the program invalid.
@@ -228,6 +233,7 @@ bool Program::returns_data() const {
 bool Program::may_expand() const {
   return std::any_of(steps_.begin(), steps_.end(), [&](const Step& step) {
     const Command& command = *step.command;
+    // Any read may return a large value, and APPEND and SETRANGE rewrite the whole string.
     return !command.has(Command::kWrites) || command.name == "append" ||
            command.name == "setrange" || writes_and_returns_value(command, step.arguments);
   });

@@ -40,7 +40,7 @@ std::string size_error(const Command& command, Arguments arguments);
 bool returns_data(const Command& command, Arguments arguments);
 // Whether the command is a write whose reply contains a stored value or member, which may be large.
 bool writes_and_returns_value(const Command& command, Arguments arguments);
-// Whether the command has at least one key, and all its keys are equal. A script counts as one.
+// Whether the command has at least one key, and all its keys are equal. True for any script.
 bool has_one_key(const Command& command, Arguments arguments);
 // Whether the command returns members that it does not name.
 bool lists_members(const Command& command);
@@ -66,7 +66,8 @@ class CommandSequence {
   // reply". The edits must then be discarded.
   const char* run(const Command& command, Arguments arguments, RunContext& context,
                   ReplyWriter& out);
-  // Call if the writer has just begun a command for another sequence.
+  // Makes the next command skip KeyWriter::begin_next_command(). Call at the start of a script, for
+  // which the program's own sequence has already begun a command.
   void restart() { is_first_ = true; }
 
  private:
@@ -88,7 +89,8 @@ class Program {
   // command. Only has() and returns_data() may be called on an invalid program.
   bool is_valid() const { return is_valid_; }
   bool has(Command::Flag flag) const { return (flags_ & flag) != 0; }
-  bool runs_on_owner() const { return has(Command::kWrites) || has(Command::kScript); }
+  // Whether the request is a kRedisWrite rather than a kRedisRead.
+  bool runs_as_mutation() const { return has(Command::kWrites) || has(Command::kScript); }
   bool returns_data() const;
   // Whether the stored data or the replies can be much larger than the commands.
   bool may_expand() const;

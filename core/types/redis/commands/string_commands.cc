@@ -26,11 +26,13 @@ std::string_view find_word(std::string_view argument, std::initializer_list<cons
   return {};
 }
 
-// An option may be repeated, but not combined with another one of its kind.
+// Parses the options of SET, or of GETEX unless `is_set`. An option may be repeated, but not
+// combined with another one of its kind. Returns nullopt after an error reply.
 std::optional<StringOptions> parse_options(KeyCall& call, bool is_set) {
   StringOptions options;
   for (size_t i = is_set ? 3 : 2; i < call.args.size(); ++i) {
     const std::string_view argument = call.args[i];
+    // `word` becomes the recognized option, or stays empty, and `option` the field for its kind.
     std::string_view* option = &options.expiry;
     std::string_view word = find_word(argument, {is_set ? "keepttl" : "persist"});
     if (is_set && matches_keyword(argument, "get")) {
@@ -165,6 +167,7 @@ void getrange(KeyCall& call) {
   };
   const int64_t first = offset(*start);
   const int64_t last = std::min(offset(*end), size - 1);
+  // A reversed range is empty even if both of its indexes were clamped to 0.
   if (first > last || (*start < 0 && *end < 0 && *start > *end)) return call.out.bulk("");
   call.out.bulk(value.text().substr(size_t(first), size_t(last - first + 1)));
 }

@@ -104,8 +104,9 @@ void KeyWriter::replace_with_tombstone() {
   replace(crdt::kStringSubkey, std::move(payload));
 }
 
-// A cutoff hides whole instances, including the writes of an owner on which the key has not
-// expired.
+// Returns the cutoff for set_expiry(); see limit_cutoff(). `full` covers all instances that are
+// obsolete now, and `certain` those that no other owner can have renewed. If it returns `certain`,
+// the entries between the two must be removed: those of the header here, and members by a purge.
 Hlc KeyWriter::prepare_cutoff(const KeyView& key) {
   // A purge of more members would delay the command for too long.
   constexpr uint64_t kMaxPurgedMembers = 50'000;
@@ -180,7 +181,8 @@ void KeyWriter::reset_subtotals(std::string_view field) {
   }
 }
 
-// Without this, every restart would add a subtotal to the key.
+// Returns a subtotal of one of this vnode's retired replica IDs that it may continue, or null.
+// Continuing it keeps each restart from adding a subtotal to the key.
 const KeyEntry* KeyWriter::find_inherited_subtotal(std::string_view prefix, Hlc instance) const {
   for (const KeyEntry& e : entries_with_prefix(state(), prefix)) {
     if (is_subtotal(e.subkey) && e.entry->latest_instance() == instance &&
@@ -275,6 +277,7 @@ void KeyWriter::purge_entry(const KeyEntry& e, const KeyView& stable,
   const Type type = type_of(e.subkey);
   if (is_hidden_by_other_type) return remove(e);
   if (e.subkey == crdt::kStringSubkey) {
+    // A string that has expired by its own TTL needs no mutation: each owner drops it (R6).
     if (!stable.has_string_value() && stable.expiry_applies_to_string()) remove(e);
     return;
   }
@@ -307,6 +310,7 @@ void KeyWriter::purge(const KeyView& now, const KeyView& stable, std::string_vie
     const bool is_string = e.subkey == crdt::kStringSubkey && !e.entry->live.empty();
     return is_string ? e.entry->live.back().payload.hlc : e.entry->latest_instance();
   };
+  // In a type conflict, the subkey of an entry of the visible instance.
   std::optional<std::string> winner;
   for (const KeyEntry& e : state().entries) {
     if (now.has_type_conflict() && type_of(e.subkey) == now.type() &&

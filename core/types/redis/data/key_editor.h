@@ -6,7 +6,8 @@
 // A member is a set element or a hash field, and the header is the rest of the key. A subtotal
 // holds one replica's increments of a value. An instance is one lifetime of the key, identified by
 // its creation timestamp, and is obsolete once it was overwritten or has expired. The expiry entry
-// holds the time that EXPIRE sets. An entry's live dots are the writes that are in effect in it.
+// holds the time that EXPIRE sets, and a cutoff timestamp: instances before it stay obsolete, so
+// that a new TTL cannot revive them. An entry's live dots are the writes that are in effect in it.
 #pragma once
 
 #include <cstdint>
@@ -60,7 +61,8 @@ class KeyWriter {
  public:
   // `clock` is the set of dots that the vnode has merged, and must not contain `dot` yet. `hlc` is
   // the mutation's timestamp, and must be higher than every timestamp in the key. With
-  // `are_predecessors_sealed`, increments may continue the subtotals of earlier generations (D13).
+  // `are_predecessors_sealed`, the vnode has all mutations of its own retired replica IDs, so
+  // increments may continue their subtotals (D13).
   KeyWriter(KeyEditor& editor, const crdt::VnodeClock& clock, const crdt::Dot& dot, Hlc hlc,
             bool are_predecessors_sealed = false)
       : editor_(editor),
@@ -76,12 +78,16 @@ class KeyWriter {
   void begin_next_command();
 
   // Both functions take the expiration time as a Unix time, or 0 for none. A time in the past takes
-  // effect now. set_expiry() changes only the expiration time, as EXPIRE and PERSIST do.
+  // effect now. set_expiry() implements EXPIRE and PERSIST: it keeps the value, and stores the time
+  // with a cutoff above all obsolete instances.
   void set_string(std::string_view value, uint64_t expires_at_ms);
   void set_expiry(const KeyView& key, uint64_t expires_at_ms);
-  // Makes set_expiry() hide only the instances that are obsolete at `stable_time`, and remove the
-  // entries that it sees of other expired ones (R9). It cannot load their members: with
-  // `may_purge`, needs_purge() then tells the caller to purge them and to start again.
+  // Call before set_expiry() if another owner may have extended the TTL: the full cutoff would hide
+  // that owner's later writes too (R9). The cutoff then covers only the instances that are obsolete
+  // at `stable_time`, and the entries of other expired ones are removed instead. If they include
+  // members, needs_purge() tells the caller to discard the edits, purge the key and start again. If
+  // members cannot be purged (`may_purge` is false, or there are too many), the full cutoff is
+  // used.
   void limit_cutoff(Hlc stable_time, bool may_purge) {
     cutoff_time_ = stable_time;
     may_purge_ = may_purge;
@@ -106,8 +112,8 @@ class KeyWriter {
   // that are hidden in `now` because a concurrent write gave the key another type.
   void purge(const KeyView& now, const KeyView& stable, std::string_view begin,
              std::string_view end);
-  // Removes the string and its subtotals if they are obsolete in `key`. A purge leaves a string
-  // that has expired on its own to each owner (R6).
+  // Removes the string and its subtotals if they are obsolete in `key`. This includes a string
+  // whose TTL from SET has passed, which purge() skips because each owner drops it locally (R6).
   void purge_header(const KeyView& key);
 
  private:

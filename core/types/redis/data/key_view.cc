@@ -64,6 +64,7 @@ KeyView::KeyView(const KeyState& state, uint64_t now_ms)
   }
 }
 
+// Returns 0 if the instance does not expire. The TTL in the string entry covers only strings (R2).
 uint64_t KeyView::expiry_of(Type type, Hlc instance) const {
   if (instance < expiry_.horizon) return expiry_.expires_at_ms;
   return type == Type::kString && instance < string_.horizon ? string_.expires_at_ms : 0;
@@ -203,6 +204,7 @@ bool KeyView::is_string_needed() const {
 
 bool KeyView::can_drop_string() const {
   if (!string_.exists || is_string_needed()) return false;
+  // A tombstone can go. A value must have expired by its own TTL, with no later EXPIRE or PERSIST.
   return !string_.has_value || (has_passed(string_.expires_at_ms) && !expiry_applies_to_string());
 }
 

@@ -90,15 +90,16 @@ class KeyView {
   bool has_type_conflict() const;
   // Whether the expiry entry or its cutoff is newer than the string entry, and so applies to it.
   bool expiry_applies_to_string() const;
-  // Whether the string entry, the expiry entry or the cutoff is no longer needed (R6). Call these
-  // on a view from at_stable_time(). The caller must check that no older entry can still arrive.
+  // Whether the string entry or the expiry entry is no longer needed (R6). Call these on a view
+  // from at_stable_time(). The caller must check that no older entry can still arrive.
   bool can_drop_string() const;
   bool can_drop_expiry() const;
   // Whether the expiry entry is in effect and has not passed, so that no owner may drop it.
   bool has_pending_expiry() const { return expiry_.is_open && !has_passed(expiry_.expires_at_ms); }
+  // Like can_drop_expiry(), for only the cutoff.
   bool can_clear_cutoff() const;
   // Whether the expiry entry has no data left, but would still apply to a new instance. It must be
-  // deleted by a mutation before it can be dropped (R5). Call this on the same view.
+  // deleted by a mutation before it can be dropped (R5). Use at_stable_time() here too.
   bool is_expiry_abandoned() const;
   // Returns the earliest time at which one of the key's entries can be garbage-collected, or
   // nullopt if there is none. The result does not depend on the view's time.

@@ -40,6 +40,8 @@ void plan_sample(const Selection& selection, const KeyView& key, MemberPlan& pla
   plan.fetches.push_back(std::move(all));
 }
 
+// `step` is the number of members that one step of a mutation may change. The tag in `begin` gives
+// the type that a page or sample asks for; if the key has another type, nothing is read.
 void plan_scan(const Selection& selection, const KeyView& key, uint64_t step, MemberPlan& plan) {
   const std::string& begin = selection.begin;
   if (is_header(begin) || begin >= kMembersEnd) return;
@@ -47,9 +49,9 @@ void plan_scan(const Selection& selection, const KeyView& key, uint64_t step, Me
   const std::string all_end(kMembersEnd);
   const bool is_deletion = selection.scan == MemberScan::kDeletion;
   const Hlc since = key.obsolete_before();
-  // Type::kNone matches members of any type.
   if (is_deletion && selection.limit == 0) {
-    // One step of a DEL that may take several.
+    // One step of a DEL that may take several. It covers members of any type (Type::kNone), and
+    // expired ones too, because only replaced instances are permanently obsolete.
     if (key.has_members_since(Type::kNone, key.replaced_before()))
       plan.fetches.push_back({.begin = begin,
                               .end = all_end,
@@ -57,7 +59,7 @@ void plan_scan(const Selection& selection, const KeyView& key, uint64_t step, Me
                               .since = key.replaced_before(),
                               .skips_removed = true});
   } else if (is_deletion || selection.scan == MemberScan::kAllTypes) {
-    // A transaction needs all members. Garbage does not count toward the limit.
+    // A transaction or script needs all members at once. Garbage does not count toward the limit.
     plan.exceeds_limit = live_members(key) > (is_deletion ? step : selection.limit);
     if (plan.exceeds_limit || !key.has_members_since(Type::kNone, since)) return;
     plan.fetches.push_back({.begin = begin, .end = all_end, .since = since, .skips_removed = true});
@@ -69,6 +71,7 @@ void plan_scan(const Selection& selection, const KeyView& key, uint64_t step, Me
     const bool is_ordered = type == Type::kHash && key.size() <= kMaxOrderedFields;
     plan.fetches.push_back({begin, std::string(members_end(type)),
                             is_ordered ? kMaxPageMembers : selection.limit, since});
+    // Reset subtotals are in no row of the summary, and may lie outside the range.
     plan.covers_all_members =
         position_of(begin) == 0 && key.summary().field_subtotals == 0 &&
         std::ranges::all_of(key.summary().rows, [&](const auto& row) { return row.type == type; });
@@ -113,6 +116,7 @@ MemberPlan plan_members(const Selection& selection, const MemberContext& context
   }
   plan.covers_all_members &= context.has_no_removed_entries;
   for (auto member = selection.members.rbegin(); member != selection.members.rend(); ++member) {
+    // HINCRBY stores subtotals after a field's value, so such a field needs a range read.
     const bool may_have_subtotals =
         key.summary().field_subtotals != 0 && type_of(*member) == Type::kHash;
     plan.fetches.push_back({*member, may_have_subtotals ? member_end(*member) : ""});

@@ -1,5 +1,6 @@
-// The only floating-point code of core/. It performs one addition between correctly rounded
-// conversions, so compiler flags cannot change the result. Only the resulting text is replicated.
+// The only floating-point code of core/ apart from Lua scripts. It performs one addition between
+// correctly rounded conversions, so compiler flags cannot change the result. Only the resulting
+// text is replicated.
 #include "core/types/redis/data/number_text.h"
 
 #include <algorithm>

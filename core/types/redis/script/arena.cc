@@ -9,7 +9,7 @@ namespace vordb::redis {
 
 namespace {
 
-// Most scripts need no more, and then cause no system call or page fault.
+// The pages kept between runs. Most scripts need no more, and cause no system call or page fault.
 constexpr size_t kRetainedArenaBytes = 256 << 10;
 
 char* map_pages(size_t bytes, int protection) {
@@ -21,6 +21,7 @@ char* map_pages(size_t bytes, int protection) {
 // Maps the arena at a multiple of 4 GiB, or anywhere if the address space is limited.
 char* map_arena() {
   constexpr size_t kBoundary = size_t{1} << 32;
+  // Reserves enough address space to contain such a multiple, and then unmaps the excess.
   char* const reserved = map_pages(kBoundary + kMaxScriptMemoryBytes, PROT_NONE);
   if (!reserved) return map_pages(kMaxScriptMemoryBytes, PROT_READ | PROT_WRITE);
   const size_t before = -reinterpret_cast<uintptr_t>(reserved) % kBoundary;

@@ -1,4 +1,4 @@
-// The memory of the Lua state of one run. Lua hashes a table or function by the low 32 bits of its
+// The memory of one run of a Lua script. Lua hashes a table or function by the low 32 bits of its
 // address, which therefore determine the order of pairs(). Here they are the same in every process,
 // so that a run can be replayed. A thread may have only one Arena at a time.
 #pragma once

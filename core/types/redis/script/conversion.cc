@@ -20,7 +20,7 @@ std::string single_line(std::string_view text) {
   return line;
 }
 
-// Redis converts with a C cast, whose result for other numbers is that of x86-64.
+// Redis converts with a C cast, which on x86-64 yields INT64_MIN for NaN and numbers out of range.
 int64_t truncate_number(double number) {
   return std::abs(number) < 0x1p63 ? int64_t(number) : INT64_MIN;
 }
@@ -30,7 +30,8 @@ class ReplyEncoder {
   ReplyEncoder(lua_State* lua, bool uses_resp3, ReplyWriter& out)
       : lua_(lua), uses_resp3_(uses_resp3), out_(out) {}
 
-  // Writes and pops the value at the top of the stack.
+  // Writes and pops the value at the top of the stack. A boolean stays one only if both the script
+  // and the client use RESP3. Otherwise true is 1, and false is 0 for a RESP3 script, or else null.
   void encode(int depth) {
     charge(lua_, 4);
     if (depth > kMaxReplyDepth || !lua_checkstack(lua_, 8))
@@ -71,7 +72,7 @@ class ReplyEncoder {
     return false;
   }
 
-  // RESP2 has only bulk strings for these types.
+  // `type` is the RESP3 type byte of a double or big number. RESP2 has only bulk strings for them.
   void write_number(std::string_view type, std::string_view text) {
     out_.is_resp3() ? out_.raw(concat({type, text, "\r\n"})) : out_.bulk(text);
   }
@@ -91,6 +92,7 @@ class ReplyEncoder {
     return true;
   }
 
+  // Encodes {map = table} or {set = table}. The elements of a set are the table's keys.
   bool try_encode_pairs(int outer, int depth) {
     const bool is_map = has_field(outer, "map", LUA_TTABLE);
     if (!is_map && !has_field(outer, "set", LUA_TTABLE)) return false;
@@ -129,6 +131,8 @@ class ReplyEncoder {
 
 }  // namespace
 
+// The type bytes are + status, - error, $ string, : integer, _ null, * array, ~ set and % map. The
+// null of RESP2, which has the length -1, becomes false. A set becomes a table of true values.
 void push_reply(lua_State* lua, std::string_view& replies) {
   charge(lua, 10);
   luaL_checkstack(lua, 4, "reply is too deep");

@@ -80,6 +80,7 @@ class JsonEncoder {
       }
       highest = std::max(highest, key);
     }
+    // The default thresholds of Lua CJSON's encode_sparse_array.
     if (highest > 10 && highest > 2 * count) fail("excessively sparse array");
     return int(highest);
   }
@@ -195,7 +196,7 @@ int json_decode(lua_State* lua) {
   charge(lua, text.size());
   // One token can be as long as the text. The parser copies it, and cannot be interrupted in it.
   charge_memory(lua, 3 * text.size());
-  reserve_cpu(lua, text.size() / 25);
+  reserve_cpu(lua, text.size() / 25);  // allows 40 ns per byte
   JsonDecoder decoder(lua);
   nlohmann::json::sax_parse(replace_line_breaks(text), &decoder);
   return 1;

@@ -140,6 +140,7 @@ LuaPattern::ByteSet LuaPattern::parse_set(std::string_view& rest) {
       bytes |= escaped_class(rest[++i]);
     } else if (i + 2 < size && rest[i + 1] == '-') {
       const size_t low = uint8_t(rest[i]), high = uint8_t(rest[i + 2]);
+      // Sets the bits from `low` to `high`.
       if (low <= high) bytes |= ByteSet().set() >> (255 - (high - low)) << low;
       i += 2;
     } else {
@@ -220,7 +221,8 @@ bool LuaPattern::advance(size_t index, std::string_view text, size_t& position) 
   return position == text.size();
 }
 
-// Changes the latest choice that has an alternative left, and removes the later ones.
+// Changes the latest choice that has an alternative left, and removes the later ones. A lazy
+// repetition takes one more byte, and any other gives one back.
 bool LuaPattern::backtrack(std::string_view text) {
   for (; !choices_.empty(); choices_.pop_back()) {
     Choice& choice = choices_.back();

@@ -38,16 +38,16 @@ class LuaPattern {
  private:
   using ByteSet = std::bitset<256>;
   enum class Kind : uint8_t {
-    kOne,
-    kOptional,
-    kGreedy,
-    kLazy,
-    kOpen,
-    kClose,
-    kBackReference,
-    kBalanced,
-    kFrontier,
-    kEnd,
+    kOne,            // one of Item::bytes
+    kOptional,       // x?
+    kGreedy,         // x*; x+ is kOne followed by kGreedy
+    kLazy,           // x-
+    kOpen,           // the start of a capture
+    kClose,          // its end
+    kBackReference,  // %1 to %9
+    kBalanced,       // %bxy
+    kFrontier,       // %f[set]
+    kEnd,            // $
   };
   struct Item {
     Kind kind = Kind::kOne;

@@ -45,6 +45,7 @@ class Search {
     span.is_position ? lua_pushnumber(lua_, double(span.begin + 1))
                      : push_string(lua_, text_of(span));
   }
+  // With `at_least` 1, a pattern without captures yields the whole match. Returns the count.
   int push_captures(size_t at_least) const {
     const size_t count = std::max(pattern_.captures().size(), at_least);
     luaL_checkstack(lua_, int(count) + 1, "too many captures");
@@ -81,6 +82,7 @@ int push_range(lua_State* lua, size_t begin, size_t end) {
 int string_find(lua_State* lua) {
   const std::string_view text = check_string(lua, 1), pattern = check_string(lua, 2);
   const size_t start = start_offset(lua, text);
+  // A plain search, either requested by argument 4 or because no character is special.
   if (lua_toboolean(lua, 4) || !std::strpbrk(pattern.data(), "^$*+?.([%-")) {
     // Unlike std::string_view::find(), memmem() takes linear time.
     const void* const found =
@@ -161,6 +163,7 @@ int string_gsub(lua_State* lua) {
   luaL_argcheck(lua, lua_isstring(lua, 3) || lua_istable(lua, 3) || lua_isfunction(lua, 3), 3,
                 "string/function/table expected");
   // The compiled pattern stays in memory while a replacement function runs, possibly in recursion.
+  // It has at most one item per byte and 10,000 in all, and each counts as 64 bytes.
   if (!lua_isstring(lua, 3)) charge_memory(lua, 64 * std::min<size_t>(pattern.size(), 10'000));
   Search search(lua, text, pattern, /*allows_anchor=*/true);
   int64_t limit = luaL_optinteger(lua, 4, lua_Integer(text.size() + 1));

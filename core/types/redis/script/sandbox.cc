@@ -27,7 +27,7 @@ constexpr uint64_t kMaxResizeUs = 160'000;
 
 // A hash table is recognized by the size of its allocation. Returns 0 for any other block.
 size_t table_nodes(size_t bytes) {
-  constexpr size_t kNodeBytes = 40;
+  constexpr size_t kNodeBytes = 40;  // sizeof(Node) in Lua 5.1; a table has a power of 2 of them
   return bytes % kNodeBytes == 0 && std::has_single_bit(bytes / kNodeBytes) ? bytes / kNodeBytes
                                                                             : 0;
 }
@@ -53,6 +53,7 @@ const char* read_source(lua_State* lua, void* source, size_t* size) {
   std::string_view& rest = *static_cast<std::string_view*>(source);
   const std::string_view piece = rest.substr(0, 1024);
   rest.remove_prefix(piece.size());
+  // After an abort, the size 0 ends the source, and compile() raises the error.
   *size = Sandbox::of(lua).budget.charge(4 * piece.size()) ? piece.size() : 0;
   return piece.data();
 }
@@ -65,11 +66,12 @@ Sandbox& Sandbox::of(lua_State* lua) {
   return *static_cast<Sandbox*>(sandbox);
 }
 
+// The lua_Alloc function. Nothing is freed, and a block grows by being copied.
 void* Sandbox::allocate(void* sandbox, void* old, size_t old_size, size_t size) {
   if (size <= old_size) return size == 0 ? nullptr : old;
   Sandbox& self = *static_cast<Sandbox*>(sandbox);
   if (old_size == 0) self.charge_new_block(size);
-  size += -size % Arena::kAlignment;
+  size += -size % Arena::kAlignment;  // rounds up
   if (!self.budget.charge_memory(size)) return nullptr;
   void* const block = self.arena.allocate(size);
   if (old_size != 0) std::memcpy(block, old, old_size);
@@ -98,6 +100,7 @@ void Sandbox::check_budget(lua_State* lua, lua_Debug* event) {
   reserve_cpu(lua, bytes / kStringBytesPerUs);
 }
 
+// Aims at half of kBytesBetweenChecks, so that memory use can double before the next update.
 void Sandbox::update_hook() {
   const uint64_t interval =
       kBytesBetweenChecks / 2 / std::max<uint64_t>(bytes_per_instruction(), 1);
@@ -119,7 +122,7 @@ void Sandbox::run(absl::FunctionRef<void(lua_State*)> body) {
   };
   if (lua_cpcall(lua_, call_body, &body) != 0)
     budget.abort("ERR the script failed outside its own code, and had no effect");
-  budget.charge(0);
+  budget.charge(0);  // records and checks the final CPU time
 }
 
 void charge(lua_State* lua, uint64_t instructions) {

@@ -37,7 +37,8 @@ class Sandbox {
   static void check_budget(lua_State* lua, lua_Debug* event);
   void charge_new_block(size_t bytes);
   void update_hook();
-  // An instruction takes at most as long as copying this many bytes.
+  // An instruction takes at most as long as copying this many bytes. A slow pass over one string,
+  // such as a comparison, counts as 16 copies of it.
   uint64_t bytes_per_instruction() const { return budget.memory_bytes() + 16 * largest_block_; }
 
   lua_State* lua_ = nullptr;
@@ -45,7 +46,8 @@ class Sandbox {
   size_t largest_block_ = 0;  // bounds the length of every string
 };
 
-// Charges the budget. If the script is aborted, raises an error that the script cannot catch.
+// These charge the budget, and raise an error that the script cannot catch if it is aborted.
+// Callers estimate their own work in Lua instructions. Charging 0 only performs the checks.
 void charge(lua_State* lua, uint64_t instructions);
 void charge_memory(lua_State* lua, uint64_t bytes);
 void reserve_cpu(lua_State* lua, uint64_t worst_case_us);

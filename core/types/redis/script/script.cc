@@ -33,6 +33,7 @@ struct RedisLibrary {
   }
 };
 
+// Pushes the table {err = text}. Returns 1, the number of results of a Lua function.
 int push_error(lua_State* lua, std::string_view text) {
   push_string(lua, text);
   wrap_in_table(lua, "err");
@@ -54,12 +55,15 @@ bool push_command_reply(lua_State* lua) {
       push_string(lua, format_number(lua_tonumber(lua, i)));
       lua_replace(lua, i);
     } else if (lua_type(lua, i) != LUA_TSTRING) {
-      return !push_error(lua, "ERR Lua redis lib command arguments must be strings or integers");
+      push_error(lua, "ERR Lua redis lib command arguments must be strings or integers");
+      return false;
     }
     command.push_back(check_string(lua, i));
   }
-  if (command.empty())
-    return !push_error(lua, "ERR Please specify at least one argument for this redis lib call");
+  if (command.empty()) {
+    push_error(lua, "ERR Please specify at least one argument for this redis lib call");
+    return false;
+  }
   lua_settop(lua, 0);
   RedisLibrary& library = RedisLibrary::of(lua);
   std::string reply;
@@ -70,7 +74,7 @@ bool push_command_reply(lua_State* lua) {
     library.exception = std::current_exception();
     Sandbox::of(lua).budget.abort("ERR internal error");
   }
-  charge(lua, 0);
+  charge(lua, 0);  // ends the script if the command has aborted it or used up its CPU time
   std::string_view unread = reply;
   push_reply(lua, unread);
   return !is_error(reply);
@@ -133,6 +137,7 @@ int replicate_commands(lua_State* lua) {
 int set_replication(lua_State* lua) {
   if (lua_gettop(lua) != 1) return raise_error(lua, "ERR redis.set_repl() requires one argument.");
   const double flags = lua_tonumber(lua, 1);
+  // From REPL_NONE to REPL_ALL.
   if (flags >= 0 && flags <= 3) return 0;
   return raise_error(
       lua, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
@@ -178,6 +183,8 @@ void define_globals(lua_State* lua, RedisLibrary& library, const ScriptInvocatio
 // The error handler of a script. It runs before the stack is unwound.
 int record_error_line(lua_State* lua) {
   lua_Debug frame{};
+  // Finds the innermost Lua function among the 7 nearest frames. Level 0 is this handler, and C
+  // functions such as error() and redis.call() have no line number.
   for (int level = 1; level < 8 && frame.currentline <= 0 && lua_getstack(lua, level, &frame);
        ++level)
     lua_getinfo(lua, "l", &frame);
@@ -253,7 +260,7 @@ void run_script(const ScriptInvocation& script, ScriptCommandHandler handle_comm
     library.push_function(state, lua::record_error_line);
     if (!lua::try_push_script(state, script.source, &library.is_read_only, out)) return;
     const int status = lua_pcall(state, /*nargs=*/0, /*nresults=*/1, /*errfunc=*/-2);
-    lua::charge(state, 0);
+    lua::charge(state, 0);  // raises an abort again, which lua_pcall() has caught
     if (status == 0) return lua::pop_reply(state, library.uses_resp3, out);
     out.error(concat({lua::describe_error(state), " script: ", sha1_hex(script.source),
                       ", on @user_script:", std::to_string(library.error_line), "."}));

@@ -1,5 +1,6 @@
 // The limits on the Lua scripts of one request (L1 in docs/internals/scripts.md). A script that
-// exceeds one is aborted, and the request has no effect.
+// exceeds one is aborted, and the request has no effect. A request takes several runs if its
+// scripts access data that is not loaded. All runs share the limits on instructions and time.
 #pragma once
 
 #include <cstdint>

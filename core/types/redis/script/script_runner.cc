@@ -48,7 +48,8 @@ bool try_guess_values(const Command& command, Arguments arguments, ReplyWriter& 
   return true;
 }
 
-// Returns the error for a call that the script may catch, or an empty string.
+// Returns the error for a call that the script may catch, or an empty string. `command` is null if
+// the number of arguments is wrong. PUBLISH passes, so that call_command() aborts the script.
 std::string call_error(const Command* command, bool is_read_only) {
   if (!command) return "ERR Wrong number of args calling Redis command from script";
   if (command->has(Command::kScript) ||
@@ -124,6 +125,7 @@ void ScriptRunner::call_command(KeyCall& script, Arguments keys, Arguments argum
                 " accesses something else; the script had no effect; use one "
                 "script per key"}));
   }
+  // A command such as SINTER or RENAME, even if it names only this key.
   if (!command->on_key) return out.error("ERR This Redis command is not allowed from script");
   error = size_error(*command, arguments);
   if (!error.empty()) return out.error(error);
@@ -133,6 +135,7 @@ void ScriptRunner::call_command(KeyCall& script, Arguments keys, Arguments argum
   if (!try_charge(*command, arguments) || !try_require_data(*command, arguments, &lacks_member))
     return;
   const bool is_first_run = inputs_.loaded.cost.instructions == 0;
+  // The first run treats missing fields as absent. If it has to be repeated, later runs guess.
   if (lacks_member && !is_first_run && try_guess_values(*command, arguments, out)) return;
   if (const char* limit = commands_.run(*command, arguments, script.context, out))
     budget_.abort(script_limit_error(limit));
@@ -174,7 +177,9 @@ bool ScriptRunner::check_member_count() {
   return !budget_.is_aborted();
 }
 
-// Returns false if the command must not run.
+// Records the members and the scan that the command needs, and loads members if possible. Sets
+// `lacks_member` after a miss of a named member, which lets the run continue; a missing scan ends
+// it. Returns false if the command must not run.
 bool ScriptRunner::try_require_data(const Command& command, Arguments arguments,
                                     bool* lacks_member) {
   Selection& needed = inputs_.needed;
@@ -213,6 +218,8 @@ bool ScriptRunner::try_load_member(const std::string& member) {
   return true;
 }
 
+// Whether the loaded scan includes the one that the commands so far need. A scan of all members
+// serves any other, except that a deletion needs its own kind.
 bool ScriptRunner::is_scan_loaded() const {
   const Selection &needed = inputs_.needed, &loaded = inputs_.loaded.selection;
   if (needed.scan == MemberScan::kNone || is_scan_empty_) return true;

@@ -1,6 +1,7 @@
 // Executes the Lua scripts of one program, and the commands that they call (L1, L2). A script may
 // access only the program's key, and the members that it needs are not known beforehand. The runner
 // loads those that are in memory, and collects the others, so that the program can be run again.
+// Such an access to data that is not loaded is a miss. A run with a miss is discarded.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +19,7 @@ namespace vordb::redis {
 class ScriptRunner {
  public:
   struct Inputs {
-    ScriptProgress loaded;           // the selection in `state`, and the cost of the earlier runs
+    ScriptProgress loaded;           // the loaded selection, and the cost of the earlier runs
     Selection needed;                // the selection of the program's other commands
     bool is_scan_truncated = false;  // the key is too large for the selection's scan
     bool has_all_members = false;    // the key stores no members, not even removed ones

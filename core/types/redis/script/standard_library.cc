@@ -51,7 +51,7 @@ bool try_call(lua_State* lua, int index) {
   return status == 0;
 }
 
-// As in Redis, the error of redis.call() is returned as a string.
+// pcall(). As in Redis, the error table {err = text} of redis.call() is replaced by its text.
 int protected_call(lua_State* lua) {
   luaL_checkany(lua, 1);
   const bool is_ok = try_call(lua, 1);
@@ -62,8 +62,8 @@ int protected_call(lua_State* lua) {
   return lua_gettop(lua);
 }
 
-// The handler runs after the stack is unwound. Lua would run it inside the budget's hook, where
-// nothing interrupts it.
+// xpcall(). The handler runs after the stack is unwound. Lua would run it inside the debug hook
+// that checks the budget, where nothing interrupts it.
 int protected_call_with_handler(lua_State* lua) {
   luaL_checkany(lua, 2);
   lua_settop(lua, 2);
@@ -125,7 +125,7 @@ int format_string(lua_State* lua) {
   return call_original(lua);
 }
 
-// ---- table. The length of a table with holes can be a billion.
+// ---- table. A table with holes can have a length of a billion, so loops charge each element.
 
 void move_element(lua_State* lua, int from, int to) {
   charge(lua, 2);
@@ -200,7 +200,7 @@ int random_number(lua_State* lua) {
   const int arguments = lua_gettop(lua);
   if (arguments > 2) return luaL_error(lua, "wrong number of arguments");
   if (arguments == 0) {
-    lua_pushnumber(lua, double(bits >> 11) * 0x1p-53);
+    lua_pushnumber(lua, double(bits >> 11) * 0x1p-53);  // 53 random bits, scaled to [0, 1)
     return 1;
   }
   const int64_t low = arguments == 2 ? check_wide_int(lua, 1) : 1;
@@ -239,6 +239,7 @@ void open_library(lua_State* lua, const char* name, lua_CFunction open) {
   lua_call(lua, 0, 0);
 }
 
+// The __index metamethod of the globals. It opens a library when a script first uses it.
 int read_undefined_global(lua_State* lua) {
   const std::string_view name = lua_isstring(lua, 2) ? check_string(lua, 2) : "?";
   if (name == "table") {
