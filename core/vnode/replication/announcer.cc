@@ -7,6 +7,14 @@
 
 namespace vordb::vnode {
 
+namespace {
+
+bool has_uncommitted_dots(const SharedState& vnode) {
+  return vnode.uncommitted.any_group([](const CommitGroup& group) { return !group.dots.empty(); });
+}
+
+}  // namespace
+
 void Announcer::announce(std::span<const NodeNumber> to, bool request_reply,
                          bool request_catch_up) {
   // Nothing is sent before the first durable batch, once the data is erased, or from a stale copy
@@ -29,9 +37,7 @@ void Announcer::announce(std::span<const NodeNumber> to, bool request_reply,
   announcement->set_wants_reply(request_reply);
   announcement->set_catch_up(request_catch_up);
   if (vnode.roles.has_remote_peers()) announcement->set_sent_us(turn.env.clock.monotonic_us());
-  announcement->set_merging(
-      !vnode.tasks.are_key_tasks_idle() ||
-      vnode.uncommitted.any_group([](const CommitGroup& group) { return !group.dots.empty(); }));
+  announcement->set_merging(!vnode.tasks.are_key_tasks_idle() || has_uncommitted_dots(vnode));
   for (const auto& [node, latest] : view.fence.rows()) to_pb(latest, announcement->add_fence());
   to_pb(view.retired_contexts, announcement->mutable_contexts());
   to_pb(view.sealed_counters, announcement->mutable_sealed());
@@ -63,6 +69,8 @@ std::optional<VnodeHeartbeat> Announcer::make_heartbeat(const SharedState& vnode
                                                         const Turn& turn) {
   if (vnode.is_erased() || !vnode.durable.has_batch || vnode.has_pending_results())
     return std::nullopt;
+  // The peer would send these dots again.
+  if (has_uncommitted_dots(vnode)) return std::nullopt;
   VnodeHeartbeat heartbeat;
   heartbeat.content_hash = vnode.own_view(turn.configuration).content_hash;
   if (!state.has_broadcast(heartbeat.content_hash)) return std::nullopt;
