@@ -76,9 +76,13 @@ void GarbageCollector::begin_log_trim() {
   vnode.journaled.maybe_resume(vnode.log.trimmed_through());
 }
 
+// A scan that waits for a slot reads only small pages. Otherwise all vnodes of a tick would add a
+// full page to the same commit, for which the clients' writes wait.
 void GarbageCollector::continue_scans() {
+  const uint64_t records = turn.env.knobs.vnode.sweep_page_records;
   for (const ScanTask::Kind kind : ScanCursorTable::kKinds) {
-    if (state_.cursors_.is_ready(kind)) scan(kind, turn.env.knobs.vnode.sweep_page_records);
+    if (state_.cursors_.is_ready(kind))
+      scan(kind, state_.cursors_.is_backlogged(kind) ? (records + 15) / 16 : records);
   }
 }
 
@@ -92,9 +96,12 @@ void GarbageCollector::continue_fast_scans() {
     // The tasks of the last page may still be waiting for the disk.
     const bool starts_tasks = kind != ScanTask::Kind::kResults && kind != ScanTask::Kind::kDotLog;
     if (starts_tasks && vnode.tasks.size() > knobs.fast_page_records) continue;
+    // A log record has at least two rows.
+    const uint64_t records = kind == ScanTask::Kind::kDotLog ? (knobs.fast_page_records + 1) / 2
+                                                             : knobs.fast_page_records;
     if (turn.background_limits.fast_scans.acquire(vnode.id, knobs.max_fast_scans, now_us,
                                                   now_us + kFastScanLeaseUs))
-      scan(kind, knobs.fast_page_records);
+      scan(kind, records);
   }
 }
 
