@@ -142,7 +142,8 @@ const Setting kTable[] = {
      .member = &S::cf_write_buffer_size_mb,
      .min = 1,
      .max = 4096,
-     .default_text = "memory / (16 x column_families), at least 1 and at most 4",
+     .default_text =
+         "64 / column_families, from 4 to 16, but at most memory / (16 x column_families)",
      .description =
          "Average size of the write buffer (memtable) of a column family, in MiB. A busy family "
          "may use up to four times as much, within the same total."},

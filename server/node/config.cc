@@ -317,10 +317,13 @@ void fill_derived(Config& config, const ResourceLimits& limits) {
   };
   fit_memory("block_cache_size_mb", s.block_cache_size_mb, 8);
   fit_memory("cache_size_mb", s.cache_size_mb, 16);
+  if (absent("column_families")) s.column_families = std::min(s.column_families, s.ring_size);
+  // Fewer families get the same writes. Small memtables would multiply their compactions.
+  if (absent("cf_write_buffer_size_mb"))
+    s.cf_write_buffer_size_mb = std::clamp<uint64_t>(64 / s.column_families, 4, 16);
   fit_memory("cf_write_buffer_size_mb", s.cf_write_buffer_size_mb, 16 * s.column_families);
   if (absent("min_free_mb")) s.min_free_mb = 2 * s.column_families * s.cf_write_buffer_size_mb + 64;
   if (absent("shards")) s.shards = std::clamp<uint64_t>(limits.cpus - 1, 1, 256);
-  if (absent("column_families")) s.column_families = std::min(s.column_families, s.ring_size);
   s.data_dir = boost::algorithm::replace_all_copy(s.data_dir, "{node_id}", s.node_id);
   if (s.recorder_dir.empty()) s.recorder_dir = s.data_dir + "/recorder";
   s.recorder_dir = boost::algorithm::replace_all_copy(s.recorder_dir, "{node_id}", s.node_id);
