@@ -35,6 +35,7 @@ VALUES = {
                "error('a')", "error({err = 'MINE a'})", "return redis.error_reply(ARGV[1] and 'a')", "return redis.call()",
                "return redis.call('nosuch')", "return redis.pcall('get')", "return redis.sha1hex(ARGV[1] or '')",
                "redis.call('set', KEYS[1], 0.1) redis.call('sadd', KEYS[1], 1)", "return {double = 1.5}",
+               "return {verbatim_string = {format = 'md', string = 'a'}}", "return {verbatim_string = {}, 1}",
                "return {pcall(redis.call, 'incr', KEYS[1])}", "redis.setresp(3) return {true, {map = {a = 1}}, {set = {b = 1}}}",
                "redis.setresp(3) return redis.call('hgetall', KEYS[1]).map.x", "return redis.call('multi')",
                "return cjson.encode({1.5, {}, {a = '/\\n'}, cjson.decode('[null, {\"b\": 1e2}]')})",

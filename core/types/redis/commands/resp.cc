@@ -108,10 +108,10 @@ void ReplyWriter::bulk(std::string_view bytes) {
   out_->append("\r\n");
 }
 
-void ReplyWriter::verbatim(std::string_view text) {
+void ReplyWriter::verbatim(std::string_view text, std::string_view format) {
   if (!is_resp3_) return bulk(text);
   header('=', int64_t(text.size() + 4));
-  out_->append("txt:").append(text).append("\r\n");
+  out_->append(format).append(":").append(text).append("\r\n");
 }
 
 int64_t take_number(std::string_view& reply) {

@@ -44,7 +44,7 @@ class ReplyWriter {
   void integer(int64_t value) { header(':', value); }
   void bulk(std::string_view bytes);
   // Plain text that a client may display unquoted.
-  void verbatim(std::string_view text);
+  void verbatim(std::string_view text, std::string_view format = "txt");
   void null() { out_->append(is_resp3_ ? "_\r\n" : "$-1\r\n"); }
   // Each must be followed by `count` replies, or `count` pairs of replies for a map.
   void array(size_t count) { header('*', int64_t(count)); }

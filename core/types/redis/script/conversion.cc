@@ -77,6 +77,18 @@ class ReplyEncoder {
     out_.is_resp3() ? out_.raw(concat({type, text, "\r\n"})) : out_.bulk(text);
   }
 
+  // Encodes {format = "txt", string = text}, or else pops that table. A format has three bytes.
+  bool try_encode_verbatim(int table) {
+    if (!has_field(table, "format", LUA_TSTRING) || !has_field(table, "string", LUA_TSTRING)) {
+      lua_settop(lua_, table - 1);
+      return false;
+    }
+    std::string format(check_string(lua_, -2).substr(0, 3));
+    format.resize(3, ' ');
+    out_.verbatim(reply_text(), format);
+    return true;
+  }
+
   bool try_encode_scalar(int table) {
     if (has_field(table, "err", LUA_TSTRING)) {
       out_.error(single_line(reply_text()));
@@ -86,6 +98,8 @@ class ReplyEncoder {
       write_number(",", format_number(lua_tonumber(lua_, -1)));
     } else if (has_field(table, "big_number", LUA_TSTRING)) {
       write_number("(", single_line(reply_text()));
+    } else if (has_field(table, "verbatim_string", LUA_TTABLE)) {
+      return try_encode_verbatim(lua_gettop(lua_));
     } else {
       return false;
     }
