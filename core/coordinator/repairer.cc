@@ -73,12 +73,13 @@ void Repairer::read_repair(const RequestState& pending, const MergedResponses& m
   }
 }
 
-// Without overlapping quorums, a request may see any replica's state, and must not wait for others.
+// Called twice per check. The first call makes the owners that lack the write push the entry. Once
+// the removal is confirmed, the second counts the responders that have accepted it as holders.
 bool Repairer::try_check_removals(OpId op, MergedResponses& merged) {
   QuorumState& quorum = quorum_of(op);
-  // A mutation's read is strict (C16), unless the node context has caused it (`has_read_first`).
-  if (!quorum.client_read.is_strict && !quorum.reads.wants_all_replicas &&
-      !(quorum.write && !quorum.write->mutation.has_read_first))
+  // Without overlapping quorums, a client's read may see any replica's state, and must not wait for
+  // others. A mutation would spread the loss, so its read is always checked.
+  if (!quorum.write && !quorum.client_read.is_strict && !quorum.reads.wants_all_replicas)
     return false;
   OwnerMask contestants = 0, holders = quorum.reads.responders;
   for (MergedResponses::EntryHolders& entry : merged.entries) {
@@ -104,12 +105,14 @@ bool Repairer::try_check_removals(OpId op, MergedResponses& merged) {
   return true;
 }
 
-// `rejector` has rejected a push of `sender`, because no mutation explains their difference (D24).
-// The side with a majority is right, and the request is repeated without the other side. Without a
-// majority, it fails at its deadline. Either way, the rejector has started a scrub.
+// `rejector` has rejected a push of `sender`, because it would remove a write although it carries
+// no new mutation. One of the two copies is corrupt (D24). The side with a majority is right, and
+// the request is repeated without the other side. Without a majority, it fails at its deadline.
+// Either way, the rejector has started a scrub.
 void Repairer::handle_conflict(OpId op, OwnerMask rejector, OwnerMask sender) {
   QuorumState& quorum = quorum_of(op);
   quorum.error = replicas_differ();
+  // Only a removal check has a vote, and a mutation that may be applied must not be restarted.
   if (!quorum.reads.removal_check || sender == 0 || quorum.may_be_applied()) return;
   RemovalCheck& check = *quorum.reads.removal_check;
   OwnerMask& rejectors = check.rejectors[size_t(std::countr_zero(sender))];
@@ -166,7 +169,8 @@ void Repairer::check_push_acks(OpId op) {
     if ((quorum.reads.removal_check->contestants & ~holders) != 0 &&
         !is_majority(holders, quorum.sets))
       return;
-    // The push may have been accepted for a later write, which the responses do not have.
+    // An owner also accepts the push if the sender has received a newer write since it responded.
+    // The responses would then be outdated, so a client's read is repeated once.
     if (!quorum.write && !std::exchange(quorum.client_read.has_repeated_read, true))
       return Reader(*this).begin_quorum_read(renew_id(op));
     quorum.reads.removal_check->holders = holders;
@@ -229,6 +233,7 @@ void Repairer::handle_ack(KeyAck ack) {
   shared.concurrency.record_response(ack.node, turn);
   shared.transfers.record_ack(ack.op, node_or_self(ack.node, turn), turn);
   RequestState* pending = shared.requests.find(ack.op);
+  // A rejection other than a conflict is treated like a lost acknowledgement: the stage is retried.
   if (!pending || !pending->quorum || (ack.is_rejected && !ack.is_conflict) ||
       turn.env.buggify(CoordinatorFaultPoint::kIgnoreAck))
     return;

@@ -15,7 +15,7 @@
 // push also conveys removals: it includes the range of dots that the sender has seen.
 //
 // Acknowledgements count only under the current partition version, which changes with the owners of
-// the partition (C11).
+// the partition (C11). An owner rejects a push under another version.
 #pragma once
 
 #include "core/coordinator/component.h"
@@ -28,9 +28,10 @@ class Repairer : Component {
 
   // Sends missing entries to the owners whose responses were stale. The client does not wait.
   void read_repair(const RequestState& pending, const MergedResponses& merged);
-  // If a responder has a write that the merge has removed, another owner's disk may have lost it.
-  // For a strict or `all_replicas` request, this begins a RemovalCheck and returns true. The check
-  // ends with another call of merge_reads(), in which this adds the confirmed holders to `merged`.
+  // If one responder has a write that another has seen but no longer holds, it was either removed
+  // or lost by a disk. For a mutation, or a strict or `all_replicas` read, this then begins a
+  // RemovalCheck and returns true. The check ends with Reader::merge_reads(), which calls this
+  // again.
   bool try_check_removals(OpId op, MergedResponses& merged);
   // Asks PushProgress::senders to send their entries to the owners that are not up to date.
   void push_entries(OpId op);

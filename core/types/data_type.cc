@@ -27,19 +27,20 @@ ReadQuery ReadQuery::of(const KeyRead& read) {
 
 // A scan with an empty `begin` starts at the first subkey, so it reads the header too.
 MemberPlan DataType::plan_members(const Selection& selection, const MemberContext& context) const {
-  MemberPlan plan{.covers_all_members = !layout_.has_members()};
-  if (selection.scan != MemberScan::kNone && layout_.has_members()) {
+  const bool scans = selection.scan != MemberScan::kNone && layout_.has_members();
+  // The loader may cache the result as the whole key. That takes a scan from the first subkey, or
+  // only the header if the type has no members.
+  MemberPlan plan{.covers_all_members = layout_.has_members() ? scans && selection.begin.empty()
+                                                              : context.header != nullptr};
+  if (scans) {
     plan.fetches.push_back(
         {selection.begin, std::string(layout_.members_end),
          selection.scan == MemberScan::kPage ? selection.limit : context.step_entries});
-    plan.covers_all_members = selection.begin.empty();
   }
   for (const std::string& subkey : selection.members) {
     // A header that is loaded already includes its selected entries.
     if (!context.header || crdt::is_member(subkey)) plan.fetches.push_back({subkey});
   }
-  // A type without members has no scan, so only a loaded header makes its key complete.
-  plan.covers_all_members &= context.header || layout_.has_members();
   return plan;
 }
 

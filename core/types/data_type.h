@@ -147,7 +147,7 @@ struct Stability {
 class DataType {
  public:
   const Layout& layout() const { return layout_; }
-  // Whether the type has this operation, or this kind of entry.
+  // Whether the operation or the kind of entry is of this type's family, Redis or native.
   bool accepts(Operation operation) const { return is_redis(operation) == layout_.runs_programs; }
   bool accepts(crdt::EntryKind kind) const { return crdt::is_redis(kind) == layout_.runs_programs; }
 
@@ -239,8 +239,8 @@ inline const DataType& data_type(BucketType type) {
 }
 inline const DataType& data_type(const Bucket& bucket) { return data_type(bucket.config.type); }
 
-// Returns the edit that deletes an entry, except for its causal context, which stays until the
-// vnode clock makes it redundant (D6).
+// Returns the edit that deletes an existing entry, except for its causal context, which stays until
+// the vnode clock makes it redundant (D6).
 Edit drop_entry(const DataType& type, KeyState& state, std::string_view subkey);
 
 // Whether the operation removes data of a native (not Redis) type.

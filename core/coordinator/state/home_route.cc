@@ -33,7 +33,7 @@ NodeNumber HomeRoute::choose(const OwnerSets& sets, PlacementId placement, const
       penalty = turn.configuration.is_stopping(node) ? kStoppingPenalty : kNotHomePenalty;
     if ((bit & stale_) != 0) penalty += kStaleOwnerPenalty;
     if (turn.peers.is_suspected(node)) penalty += kSuspectedOwnerPenalty;
-    if (penalty >= lowest) continue;
+    if (penalty >= lowest) continue;  // ties go by ring order, which all coordinators share
     executor_ = node;
     lowest = penalty;
     if (penalty == 0) break;

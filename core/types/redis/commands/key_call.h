@@ -1,5 +1,5 @@
 // The inputs and outputs of a command on one key, and the argument parsing that commands share.
-// Error messages are identical to Redis 7.0's, because clients match on them.
+// Error messages follow those of Redis 7.0, because clients match on them.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +26,7 @@ inline constexpr std::string_view kWrongTypeError =
 
 class ScriptRunner;
 
-// The inputs of a request other than its commands.
+// The inputs of a request other than its commands, and the counters that limit its work.
 struct RunContext {
   uint64_t now_ms = 0;
   bool is_resp3 = false;
@@ -54,7 +54,7 @@ struct KeyCall {
   // The next three functions write an error reply to `out` if they return false or nullopt.
   // check_type() succeeds if the key is absent or has this type.
   bool check_type(Type type);
-  bool check_value_size(uint64_t bytes);
+  bool check_value_size(uint64_t bytes);         // at most kMaxValueBytes
   std::optional<int64_t> integer(size_t index);  // parses argument `index`
 
   std::string expire_time_error() const;

@@ -112,9 +112,10 @@ Hlc KeyWriter::prepare_cutoff(const KeyView& key) {
   constexpr uint64_t kMaxPurgedMembers = 50'000;
   const Hlc full = key.next_cutoff();
   const Hlc certain =
-      cutoff_time_ ? KeyView::at_stable_time(state(), *cutoff_time_).next_cutoff() : full;
+      stable_time_ ? KeyView::at_stable_time(state(), *stable_time_).next_cutoff() : full;
   if (full <= certain) return full;
-  // A field that was incremented in a later instance counts as a member of that one only.
+  // A row can have entries but no members, because a field counts only under its latest instance.
+  // Such a row needs a purge too.
   uint64_t members = 0;
   for (const Summary::Row& row : key.summary().rows) {
     if (certain <= row.instance && row.instance < full)
@@ -199,6 +200,7 @@ bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t a
   const Hlc instance = instance_for(key);
   std::string subkey = subtotal_subkey(prefix, dot_.replica, /*index=*/0);
   const Entry* continued = nullptr;
+  // A subtotal belongs to one instance, and concurrently created instances can all be in effect.
   // This replica's subtotals differ in the last byte of the subkey, their index. Continue the one
   // of this instance. If there is none, start anew at the first index that is absent, reset or
   // obsolete. If all 256 are in use, continue the last.
@@ -323,6 +325,7 @@ void KeyWriter::purge(const KeyView& now, const KeyView& stable, std::string_vie
     const Type type = type_of(e.subkey);
     if (type == Type::kNone || (!is_header(e.subkey) && (e.subkey < begin || e.subkey >= end)))
       continue;
+    // An entry that has lost a type conflict is removed only if `winner` can be sent as the reason.
     const bool is_hidden = winner && type != now.type() && !now.is_obsolete(type, instance_of(e));
     purge_entry(e, stable, is_hidden);
   }

@@ -3,7 +3,8 @@
 // into new entries. KeyEditor puts them into the key, records the changes for the replica to store,
 // and keeps the summary, an entry that counts the members, up to date.
 //
-// A member is a set element or a hash field, and the header is the rest of the key. A subtotal
+// A member is a set element or a hash field, and the header is the rest of the key. The string is
+// the entry that SET writes, whose timestamp makes all earlier instances obsolete. A subtotal
 // holds one replica's increments of a value. An instance is one lifetime of the key, identified by
 // its creation timestamp, and is obsolete once it was overwritten or has expired. The expiry entry
 // holds the time that EXPIRE sets, and a cutoff timestamp: instances before it stay obsolete, so
@@ -38,6 +39,7 @@ class KeyEditor {
   // Replaces the entry at `subkey`, or removes it if `entry` is empty.
   void put(std::string_view subkey, crdt::Entry entry);
   // Adds an unmodified entry to the changes, so that replicas receive it together with them.
+  // It may be absent; they then learn that this owner no longer has it.
   void attach(std::string_view subkey);
   // Updates the summary entry. Required before a new KeyView of the state is created.
   void update_summary();
@@ -89,7 +91,7 @@ class KeyWriter {
   // members cannot be purged (`may_purge` is false, or there are too many), the full cutoff is
   // used.
   void limit_cutoff(Hlc stable_time, bool may_purge) {
-    cutoff_time_ = stable_time;
+    stable_time_ = stable_time;
     may_purge_ = may_purge;
   }
   bool needs_purge() const { return needs_purge_; }
@@ -140,7 +142,7 @@ class KeyWriter {
   const bool are_predecessors_sealed_;
   bool has_removed_key_ = false;
   bool uses_tombstones_ = false;
-  std::optional<Hlc> cutoff_time_;
+  std::optional<Hlc> stable_time_;
   bool may_purge_ = false;
   bool needs_purge_ = false;
 };

@@ -1,5 +1,6 @@
 // cjson.encode, cjson.decode and cjson.null, with the default settings of Lua CJSON. That library
-// is not used, because its time and memory cannot be limited from outside.
+// is not used, because its time and memory cannot be limited from outside. Unlike it, decode
+// accepts only standard JSON in UTF-8. cjson.null is a light userdata.
 #include <algorithm>
 #include <cmath>
 #include <nlohmann/json.hpp>
@@ -178,7 +179,8 @@ int json_encode(lua_State* lua) {
   return 1;
 }
 
-// The parser's error message would expand each line break before the error to eight bytes.
+// Replaces line breaks and tabs outside strings with spaces. On an error, the parser builds a
+// message, in which each of them would take eight bytes that are not charged.
 std::string replace_line_breaks(std::string_view text) {
   std::string json(text);
   bool is_in_string = false;

@@ -200,7 +200,7 @@ bool LuaPattern::advance(size_t index, std::string_view text, size_t& position) 
     case Kind::kBackReference: {
       const Span& capture = captures_[item.capture];
       const std::string_view expected = text.substr(capture.begin, capture.end - capture.begin);
-      uncharged_steps_ += expected.size() / 8;
+      uncharged_steps_ += expected.size() / 8;  // a step compares 8 bytes
       position += expected.size();
       return !capture.is_position && text.substr(begin).starts_with(expected);
     }
