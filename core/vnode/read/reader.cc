@@ -94,6 +94,12 @@ bool Reader::try_admit(KeyRead& read, bool may_wait) {
     gate_.await_cover(bucket, quorums, std::move(read));
     return false;
   }
+  // The last deltas of the failed home may have been deferred until now (H10).
+  if (may_wait && read.home_role >= HomeRole::kFallback &&
+      vnode.uncommitted.has_entries_of(read.bucket, read.key)) {
+    vnode.uncommitted.newest_group()->deferred_reads.push_back(std::move(read));
+    return false;
+  }
   home_.record_execution(read.home_role, read.key_hash);
   const CausalToken* seen = read.causal_context.get();
   if (!seen || seen->placement != vnode.id ||

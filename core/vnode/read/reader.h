@@ -31,7 +31,7 @@ class Reader : Component {
       : Component(component), state_(state), home_(home), gate_(gate), is_stale_(is_stale) {}
 
   void begin(KeyRead&& key_read) { read({std::move(key_read)}, {.may_wait = true}); }
-  // Restarts a read that had to wait until the writes in its causal token were durable.
+  // Restarts a read that had to wait until writes that it must see were durable.
   void begin_deferred(KeyRead&& key_read) { read({std::move(key_read)}, {}); }
   // Continues the read that has waited for the disk operation `op`.
   void resume(OpId op, ReadResult& result) {
