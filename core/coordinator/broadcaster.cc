@@ -12,18 +12,18 @@ namespace {
 // A node's unacknowledged publications may fill this much of the send queue to a member. The rest
 // remains for replication and heartbeats.
 constexpr uint64_t kBroadcastWindowBytes = 8 << 20;
-// An unavailable member is sent this much per tick, because it may have returned already.
+// An unreachable member is sent about this much per tick, because it may have returned already.
 constexpr uint64_t kUnavailableWindowBytes = 32 << 10;
 constexpr uint64_t kPublicationOverheadBytes = 64;
 constexpr uint64_t kBroadcastTimeoutUs = 1'000'000;
 constexpr uint64_t kQueryRetryUs = 200'000;
-// The time for which a process may be unavailable or removed before it is reported as failed. A
-// broken connection is back sooner, and a node that has left has ended its stream by then.
+// The time for which a process may be unavailable or removed before it is reported as failed. It
+// allows for a broken connection to reopen, and for a node that has left to end its stream.
 constexpr uint32_t kMaxAbsentTicks = 2'000 / kTickMs;
 // Per shard. Each member's response can have 8 MB.
 constexpr size_t kMaxQueriesInFlight = 4;
-// Per sender. A message of an earlier process can arrive after those of its successor while this
-// node has accepted neither. Once it has accepted one, the shard drops the messages of the other.
+// Per sender. Until this node has accepted a process of the sender, the shard passes on messages
+// from any, so those of an earlier process can arrive after those of its successor.
 constexpr size_t kRememberedStreams = 4;
 
 uint64_t stream_bytes(const std::string& command) {
@@ -73,7 +73,8 @@ void Broadcaster::submit(ClientRequest&& request, Turn& turn) {
 }
 
 void Broadcaster::tick(Turn& turn) {
-  // A node that rejoins has seen its new member number as that of a peer.
+  // Forget removed members, but keep their streams, whose last publications may still arrive. Also
+  // forget this node: it rejoins under a new member number, which it may have taken for a peer's.
   std::erase_if(receivers_, [&](const auto& row) {
     return row.first == turn.node || !turn.configuration.is_member(row.first);
   });
@@ -87,6 +88,7 @@ void Broadcaster::tick(Turn& turn) {
   }
   for (auto& [node, progress] : receivers_) {
     const bool is_awaited = !progress.is_confirmed && !waiting_.empty();
+    // No acknowledgement frees the small window of an unreachable member, so each tick does.
     if (!is_reachable(node, turn)) progress.released = offset_;
     // Probe a member whose first acknowledgement a publisher awaits, even if it is unreachable.
     // Probe a reachable one also while it is behind or busy, to learn when that ends.
@@ -116,6 +118,8 @@ bool Broadcaster::has_room(NodeNumber node, const Turn& turn) {
          (is_reachable(node, turn) ? kBroadcastWindowBytes : kUnavailableWindowBytes);
 }
 
+// From `previous_age_us`, a receiver that sees a gap learns when the last lost publication was
+// sent, so that it need not disconnect the clients that have subscribed since.
 Broadcast Broadcaster::stream_position(const Turn& turn) const {
   return {.shard = shard_,
           .stream = stream_,
@@ -132,6 +136,7 @@ void Broadcaster::probe(NodeNumber node, Turn& turn) const {
 }
 
 void Broadcaster::enqueue(ClientId client, uint16_t shard, std::string command, Turn& turn) {
+  // Request the first acknowledgements now, so that the publisher need not wait for a tick.
   for (const NodeNumber node : other_members(turn)) {
     const Receiver& progress = receiver(node);
     if (waiting_.empty() && !progress.is_confirmed && !progress.is_stalled &&
@@ -143,15 +148,18 @@ void Broadcaster::enqueue(ClientId client, uint16_t shard, std::string command, 
   send_waiting(turn);
 }
 
-// Also marks the member as stalled when the publisher gives up waiting for it.
 bool Broadcaster::must_wait(NodeNumber node, const Turn& turn) {
   Receiver& progress = receiver(node);
+  // A member that has timed out, or is suspected to have failed, must not delay every publisher.
   if (progress.is_stalled || turn.peers.is_suspected(node)) return false;
-  // After the start of either node, the member discards messages until it has accepted the process.
+  // An unconfirmed member may be starting, or may still accept only this node's previous process.
+  // It would discard the publication, so it is awaited even while it is unreachable.
   const bool is_ready = progress.is_confirmed && !progress.is_busy;
+  // A confirmed member that is unreachable has lost its connection, so waiting would not help.
   if (progress.is_confirmed && !is_reachable(node, turn)) return false;
   if (is_ready && has_room(node, turn)) return false;
   // A slow link to another site must not delay the publisher. Its subscribers learn of the loss.
+  // Any other wait lasts until the publication's deadline has passed and the member is silent.
   const bool is_slow_link = is_ready && turn.configuration.site_of(node) != turn.site.id;
   progress.is_stalled =
       is_slow_link || turn.env.clock.monotonic_us() >=
@@ -177,6 +185,7 @@ void Broadcaster::publish(Request&& request, Turn& turn) {
   Broadcast message = stream_position(turn);
   message.wants_ack = end / ack_interval != offset_ / ack_interval;
   message.command = std::move(request.command);
+  // A member without room, which must_wait() has not waited for, misses it and later sees the gap.
   for (const NodeNumber node : other_members(turn)) {
     if (has_room(node, turn)) send_broadcast(node, message, turn);
   }
@@ -283,7 +292,7 @@ void Broadcaster::receive(BroadcastReply&& reply, Turn& turn) {
 
 // ---- receiving
 
-// Reports a loss for each process that was replaced without having ended its stream.
+// Reports a loss for each replaced process that may have published and has not ended its stream.
 void Broadcaster::check_processes(Turn& turn) {
   if (!turn.endpoints) return;
   for (const auto& [node, endpoint] : *turn.endpoints) {
@@ -297,8 +306,8 @@ void Broadcaster::check_processes(Turn& turn) {
   }
 }
 
-// A failed process may never be replaced. One that is removed may have published while it was
-// unreachable, even if this node has never seen it or has reported its absence before.
+// Reports a loss after kMaxAbsentTicks, because a failed process may never be replaced. A removal
+// restarts the count, because the member may have kept publishing while it was unreachable.
 void Broadcaster::check_absences(Turn& turn) {
   for (const NodeNumber node : other_members(turn)) processes_[node].was_member = true;
   for (auto& [node, process] : processes_) {

@@ -6,10 +6,11 @@
 // one process form a *stream*, in which each has a byte offset. A receiver detects a loss by a
 // skipped offset. Shard 0 sends the stream, so that the publishers on all shards share one window.
 // A process ends its stream before it exits. If it fails instead, its last publications may be lost
-// without a trace, so every receiver reports a loss.
-// A member is *busy* while its inbox of received publications is over its limit. Publishers then
-// wait. A member discards the messages of a process until it has accepted that process's start ID.
-// A *query* is repeated until all available members have responded.
+// without a trace, so receivers report a loss to their driver. Publishers may wait for a member
+// whose window is full, or that is *busy*: its inbox of received publications is over its limit. A
+// starting member discards all broadcasts. One that has *accepted* a process of this node, in the
+// membership handshake, discards those of any other (Shard::Impl::rejection_reason()).
+// A *query* is repeated until all available members have responded, or until it times out.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +28,7 @@ namespace vordb::coordinator {
 class Broadcaster {
  public:
   Broadcaster() = default;
-  // `id` must be random. It identifies the stream, and is the first query ID.
+  // `id` must be random. It identifies the stream, and seeds the query IDs.
   Broadcaster(uint16_t shard, uint64_t id) : shard_(shard), stream_(id), next_query_(id) {}
 
   // Handles Operation::kRedisBroadcast. With `all_replicas`, the request is a query, and the
@@ -48,7 +49,7 @@ class Broadcaster {
   struct Receiver {
     uint64_t acknowledged = 0;         // the offset that it has confirmed
     uint64_t released = 0;             // the bytes before this offset no longer count as in flight
-    uint64_t responsive_until_us = 0;  // its latest acknowledgement, plus the timeout
+    uint64_t responsive_until_us = 0;  // the time of its latest acknowledgement, plus the timeout
     bool is_confirmed = false;         // its current process has acknowledged the stream
     bool is_stalled = false;  // publishers do not wait for it until its next acknowledgement
     bool is_busy = false;
@@ -64,7 +65,7 @@ class Broadcaster {
   // The current process of another member.
   struct Process {
     uint64_t start_id = 0;
-    bool was_available = false;  // since this node has started
+    bool was_available = false;  // or was removed: it may have published to this node
     bool was_member = false;     // at the last tick
     bool has_ended = false;      // its stream
     uint32_t absent_ticks = 0;   // ticks are not counted while this node is paused
@@ -91,8 +92,9 @@ class Broadcaster {
   };
 
   Receiver& receiver(NodeNumber node);
+  // Whether the failure detector reports the member as available, or it has acknowledged recently.
   bool is_reachable(NodeNumber node, const Turn& turn);
-  bool has_room(NodeNumber node, const Turn& turn);
+  bool has_room(NodeNumber node, const Turn& turn);  // whether the member's window is not full
   // Whether the first waiting publication must wait for this member. Marks the member as stalled,
   // and returns false, if the wait has timed out or is due to a slow link to another site.
   bool must_wait(NodeNumber node, const Turn& turn);

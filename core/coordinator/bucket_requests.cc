@@ -43,16 +43,17 @@ void BucketRequests::change_bucket(AdmittedRequest&& request) {
   if (is_redis(request.operation)) {
     request.config = {.name = request.bucket,
                       .type = BucketType::kRedis,
-                      .replication_n = 0,  // the node's default
+                      .replication_n = 0,  // the node's default; a flush keeps all settings
                       .write_quorum = 1,
                       .read_quorum = 1};
   }
   if (request.operation == Operation::kRedisOpen) {
+    // Only numbered databases are created by their first write.
     if (redis::database_number(request.bucket) < 0) return reject(request, bucket_not_found());
     const Bucket* database = turn.configuration.unopened_database(request.bucket);
     if (database) request.config = database->config;
-    // In a cluster of two with one node down, the write proceeds on the unopened database. The
-    // membership actor opens it once the other node has returned (H9).
+    // If the only Paxos acceptor is down, as in a cluster of two, the database cannot be opened
+    // now. Report success, so that the write proceeds on the unopened database (H9).
     if (database && cluster::has_single_acceptor(turn.configuration) &&
         !cluster::has_available_majority(turn.configuration, turn.peers))
       return respond(request, {});
@@ -70,6 +71,7 @@ void BucketRequests::change_bucket(AdmittedRequest&& request) {
       return reject(request, rejected(ErrorCode::kBadRequest, std::string(valid.message()), ""));
     }
   }
+  // Deletions and flushes remain possible on a full disk, because they free space.
   if (is_create && turn.env.disk.free_space() != FreeSpace::kEnough) {
     return reject(request,
                   rejected(ErrorCode::kDiskFull, "the disk has less free space than min_free_mb",
@@ -84,7 +86,7 @@ void BucketRequests::change_bucket(AdmittedRequest&& request) {
 }
 
 void BucketRequests::handle_change_reply(BucketChangeReply reply) {
-  if (!shared.requests.find(reply.op)) return;
+  if (!shared.requests.find(reply.op)) return;  // the request has timed out
   finish(reply.op, reply.error ? ClientReply::from_error(*std::move(reply.error)) : ClientReply{});
 }
 

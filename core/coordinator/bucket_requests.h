@@ -1,5 +1,5 @@
 // Requests on buckets. Queries are served from the configuration. Changes are sent to the
-// membership actor, which needs a majority of the members for them.
+// membership actor, which makes them by Paxos. A flush also needs every member to respond (C41).
 #pragma once
 
 #include "core/coordinator/component.h"

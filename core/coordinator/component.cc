@@ -6,7 +6,7 @@ namespace vordb::coordinator {
 
 namespace {
 
-// Whether a request that is ending was waiting only for the local replica.
+// Whether a request that is ending was waiting only for the local replica, for the slow log.
 bool is_waiting_locally(const RequestState& pending, const Turn& turn) {
   // Without a QuorumState, only a key listing can involve other replicas.
   if (!pending.quorum) return !pending.listing || turn.configuration.members.size() == 1;
@@ -48,8 +48,8 @@ void Component::reject(const AdmittedRequest& request, ClientError error) {
 
 OpId Component::renew_id(OpId op) { return shared.requests.insert(shared.requests.take(op)); }
 
-// The request is shed (rejected as overload) at `retry_us`, after a third of its timeout, so that
-// the transfer is not spent on a request that will time out.
+// The request is shed (rejected as overload) if it still waits at `retry_us`, a third into its
+// timeout, so that the transfer is not spent on a request that will probably time out.
 void Component::wait_for_bytes(OpId op, uint64_t bytes) {
   op = renew_id(op);
   RequestState& pending = state_of(op);

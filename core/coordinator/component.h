@@ -1,7 +1,7 @@
-// The base class of the coordinator's components (listed in coordinator.h). A component is created
-// on the stack for one call, and advances one request. The request's progress is in its
-// RequestState, which the component finds by the request's operation ID. Outcome kUnknown tells the
-// client that its mutation may have been applied.
+// The base class of the coordinator's components, such as Reader and Writer (see coordinator.h). A
+// component is created on the stack for one call. It advances a request, whose progress is in a
+// RequestState that it finds by the request's operation ID. Outcome kUnknown tells the client that
+// its mutation may have been applied.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ namespace vordb::coordinator {
 struct SharedState {
   uint16_t shard = 0;
   HlcClock hlc;  // the hybrid logical clock, for the time at which expiry is evaluated
-  OpTable<RequestState> requests;  // the requests in flight
+  OpTable<RequestState> requests;  // the requests in flight, and the parts of key listings
   ConcurrencyControl concurrency;
   TransferControl transfers;
   Responder responder;
@@ -43,7 +43,7 @@ struct Component {
   Turn& turn;  // this turn's environment, configuration and options
 
   // ---- for a request that has no operation ID yet
-  // Returns the initial state of the request, whose timeout begins now.
+  // Both return the initial state of the request, whose timeout begins now.
   RequestState make_pending(const AdmittedRequest& request) const;
   RequestState make_key_state(const AdmittedRequest& request, const Bucket& bucket,
                               PlacementId placement) const;
@@ -57,14 +57,14 @@ struct Component {
   // Gives the request a new ID and returns it, so that responses to the old ID are ignored.
   OpId renew_id(OpId op);
   // Suspends the request, under a new ID, until `bytes` are reserved for it in the budget for large
-  // values in flight. Its read or mutation then restarts.
+  // values in flight. Its read or mutation then restarts. It is rejected if the wait is too long.
   void wait_for_bytes(OpId op, uint64_t bytes);
-  // Removes the request, updates the load statistics, and sends the reply.
+  // Removes the request, updates the load statistics, and passes the reply to the Responder.
   void finish(OpId op, ClientReply&& reply);
   // Finishes with an error. It becomes kUnknown if the request's mutation was applied or resent.
   void fail(OpId op, ClientError error);
 
-  // Whether other owners are preferred to the local vnode, which would probably reject the request.
+  // Whether other owners are preferred: the local vnode has just rejected a write, or is stalled.
   bool should_avoid_local(PlacementId placement) const {
     return shared.local_replicas.should_avoid(placement, turn);
   }

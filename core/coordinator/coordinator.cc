@@ -18,7 +18,8 @@ namespace vordb::coordinator {
 
 namespace {
 
-// Pings, broadcasts and operations on buckets are served under overload too.
+// Whether the operation must wait for a *slot*, a place within the limit on requests in flight.
+// Pings, broadcasts and operations on buckets need none, so that they are served under overload.
 bool needs_admission(Operation operation) {
   return row_of(operation).is_key_op || operation == Operation::kListKeys ||
          operation == Operation::kRedisScan;
@@ -39,6 +40,7 @@ void Coordinator::submit(ClientRequest&& request, Turn& turn) {
   shared_.concurrency.update_limit(turn);
   // A request must not overtake the queued requests of its connection.
   if (admission().has_requests(request.connection)) return enqueue(std::move(request), turn);
+  // A cached read completes within this call, so it needs no slot.
   if (KeyRequests({shared_, turn}).try_cached_read(request)) return;
   const bool has_slot =
       admission().empty() && shared_.concurrency.has_capacity(shared_.requests.size());
@@ -73,7 +75,7 @@ void Coordinator::run_ready(Turn& turn) {
 
 void Coordinator::run(AdmittedRequest&& request, Turn& turn) {
   Component component{shared_, turn};
-  if (request.operation == Operation::kPing) {
+  if (request.operation == Operation::kPing) {  // needs neither a permission nor a cluster
     ClientReply reply;
     reply.timestamp_ms = turn.env.clock.wall_ms();
     return component.respond(request, std::move(reply));

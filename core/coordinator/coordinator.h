@@ -21,16 +21,16 @@
 //   load/              the limits on requests, bytes and retries in flight
 //   state/             the state of a request, quorums, and the choice of replicas
 //
-// Invariants (C11 to C16):
-// - When the owners of a partition change, so does its partition version, and each pending request
+// Invariants of the requests for one key (C11 to C16 in docs/internals/membership.md):
+// - When the owners of a partition change, so does its partition version, and a pending request
 //   starts a new attempt with a new operation ID. Late responses to the old attempt are ignored. A
-//   mutation that was already sent keeps its ID, because it must not be executed twice. Its
-//   acknowledgements are then ignored until the executing owner has replied.
-// - Quorums count distinct owners (owner_sets.h) and are never lowered.
-// - Requests of one connection on one key take effect in order.
+//   mutation that was already sent must not be executed twice, so it keeps its ID until the
+//   executing owner replies. Its acknowledgements are then collected again under a new ID.
+// - Quorums count distinct owners (owner_sets.h), and failures never lower them.
+// - Requests of one connection on one key take effect in order, unless an outcome is kUnknown.
 // - Each request gets exactly one reply. kRejected means that nothing was or will be applied. Once
-//   a mutation has been sent to an owner, a failure is reported as kUnknown unless that owner
-//   rejects it.
+//   a mutation has been sent, a failure is kUnknown (it may be applied), unless the owner has
+//   rejected it or found nothing to change. After a resend, a failure is always kUnknown.
 #pragma once
 
 #include <cstdint>
@@ -61,7 +61,7 @@ class Coordinator {
            (!admission().empty() && shared_.concurrency.has_capacity(shared_.requests.size()));
   }
   void run_ready(Turn& turn);
-  // Each overload handles one response from a vnode or from the membership actor.
+  // Each overload handles one message from a vnode, the membership actor or a broadcaster.
   void step(KeyMutationReply&& reply, Turn& turn);
   void step(KeyReadReply&& reply, Turn& turn);
   void step(KeyListReply reply, Turn& turn);
@@ -73,15 +73,14 @@ class Coordinator {
   void step(BroadcastReply&& reply, Turn& turn) {
     shared_.broadcaster.receive(std::move(reply), turn);
   }
-  // A reply that shows writes of another node's replica is held until the key's shard has recorded
-  // them, so that later mutations through this node supersede them (node_context.h). The shard
-  // confirms this by returning the Observation, which releases the reply.
+  // A reply that shows writes of another node's replica may be held until the key's shard has
+  // recorded them, so that later mutations through this node supersede them (node_context.h). The
+  // shard confirms this by returning the Observation, which releases the reply.
   void step(const Observation& recorded, Turn& turn);
   // Returns the state of the operation that a response from another node refers to. The simulator
   // uses it to classify messages.
   ReceiverState state_for(const pb::PeerMessage& response) const;
-  // Applies a new configuration to pending operations. An operation starts a new attempt if its
-  // partition version has changed, and stops counting members that were removed.
+  // Adapts the pending requests for one key to new owners, removed members and dropped buckets.
   void configuration_changed(Turn& turn);
   // Call on shard 0 when a member has a new process.
   void endpoints_changed(Turn& turn) { shared_.broadcaster.check_processes(turn); }
@@ -93,13 +92,13 @@ class Coordinator {
   bool has_completed_reads() const { return shared_.transfers.has_completed_reads(); }
   void release_completed_reads() { shared_.transfers.release_completed_reads(); }
 
-  // Resets the hybrid logical clock (HLC). Only for a node that has joined another cluster.
+  // Resets the hybrid logical clock (HLC). Only for a node that has rejoined with an empty store.
   void reset_clock() {
     shared_.hlc = HlcClock();
     shared_.responder.forget_recorded_timestamps();
   }
 
-  // The number of requests that have not been replied to yet.
+  // The number of requests that have not been replied to yet, plus the parts of key listings.
   size_t unfinished_requests() const {
     return admission().size() + shared_.requests.size() + shared_.responder.waiting_requests() +
            shared_.broadcaster.unfinished_requests();

@@ -20,7 +20,7 @@ bool has_node(const std::vector<NodeNumber>& nodes, NodeNumber node) {
   return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
-// The order of the keys within a partition (core/storage/record_keys.h).
+// The order of the keys within a partition: shorter ones first (core/storage/record_keys.h).
 bool precedes_in_storage(const std::string& a, const std::string& b) {
   return a.size() != b.size() ? a.size() < b.size() : a < b;
 }
@@ -110,7 +110,7 @@ void KeyLister::request_next_parts(OpId op, std::string after) {
   for (;;) {
     RequestState& pending = state_of(op);
     ListingState& listing = *pending.listing;
-    // Each part may return a whole page from every owner, so these listings start with one part.
+    // With `all_replicas`, a part may return a whole page per owner, so `max_parts` starts at 1.
     if (listing.wants_all_replicas && listing.parts.size() >= listing.max_parts) return;
     if (listing.parts.size() >= parallelism ||
         listing.next_partition >= turn.configuration.ring_size)
@@ -124,6 +124,7 @@ void KeyLister::request_next_parts(OpId op, std::string after) {
     child.operation = Operation::kListKeys;
     child.placement = {listing.replication_n, uint16_t(listing.next_partition++)};
     child.now_ms = pending.now_ms;
+    // While all clocks have matched, a usable local replica lists the keys for all owners.
     if (listing.wants_all_replicas && listing.replicas_agree) {
       const OwnerSets sets = OwnerSets::of(turn.configuration, child.placement, turn.site.id);
       part.scans_only_locally = (sets.bit(turn.node) & sets.owners & sets.members) != 0 &&
@@ -161,17 +162,18 @@ void KeyLister::request_part(OpId op) {
     part.tried_owners = 0;
     to = choose_replica(sets, sets.owners, part.tried_owners, self_last, turn);
   }
-  if (to == 0) return;  // no owner is left: the listing will time out
+  if (to == 0) return;  // all owners were removed: retry until the listing times out
   part.tried_owners |= sets.bit(to);
   turn.outbox.push_back(to_owner(to, std::move(list), turn));
 }
 
 void KeyLister::request_at_home(OpId op, const OwnerSets& sets, KeyList&& list) {
   ListingPart& part = *state_of(op).part;
-  // The rejections refer to positions in the owner list.
+  // The recorded rejections refer to positions in the owner list, so new owners invalidate them.
   if (std::exchange(state_of(op).partition_version, sets.partition_version) !=
       sets.partition_version)
     part.home.reset();
+  // Near the deadline, give up on a silent home, so that another owner can still respond.
   if (turn.env.clock.monotonic_us() >= state_of(part.listing).fallback_us(turn))
     part.home.abandon_executor(sets, turn);
   const NodeNumber to = part.home.choose(sets, list.placement, turn);
@@ -233,7 +235,7 @@ void KeyLister::merge_replica_reply(KeyListReply&& reply) {
   try_complete_part(op);
 }
 
-// Completes a part of a listing on all replicas, unless it has to wait for a reachable owner.
+// With `all_replicas`, completes a part once a read quorum and all reachable owners have responded.
 bool KeyLister::try_complete_part(OpId op) {
   const RequestState& pending = state_of(op);
   ListingPart& part = *state_of(op).part;
@@ -264,7 +266,7 @@ bool KeyLister::try_complete_part(OpId op) {
 
 void KeyLister::handle_list_reply(KeyListReply reply) {
   RequestState* pending = shared.requests.find(reply.op);
-  if (!pending || !pending->part || pending->part->is_done) return;
+  if (!pending || !pending->part || pending->part->is_done) return;  // a late or duplicate reply
   ListingPart& part = *pending->part;
   const OpId listing = part.listing;
   if (state_of(listing).listing->wants_all_replicas) return merge_replica_reply(std::move(reply));
@@ -274,7 +276,7 @@ void KeyLister::handle_list_reply(KeyListReply reply) {
         part.home.record_rejection(sets, node_or_self(reply.node, turn), *reply.error);
     if (reply.error->code == ErrorCode::kBucketNotFound || part.home.have_all_failed(sets))
       return end_listing(listing, ClientReply::from_error(*std::move(reply.error)));
-    part.retry_us = 0;
+    part.retry_us = 0;  // retry at the next tick, unless another owner is tried now
     if (tries_other) request_part(reply.op);
     return;
   }
@@ -283,8 +285,7 @@ void KeyLister::handle_list_reply(KeyListReply reply) {
     const bool all_tried =
         choose_replica(sets, sets.owners, part.tried_owners, /*self_last=*/false, turn) == 0;
     if (!all_tried) return request_part(reply.op);
-    // An owner that is receiving a snapshot will be ready soon: the part is retried until the
-    // deadline.
+    // kNotReady is usually temporary, as during a snapshot: the part is retried until the deadline.
     if (reply.error->code == ErrorCode::kNotReady) return;
     return end_listing(listing, ClientReply::from_error(*std::move(reply.error)));
   }
@@ -334,7 +335,8 @@ void KeyLister::collect_parts(OpId op) {
 void KeyLister::end_listing(OpId op, ClientReply reply) {
   ListingState& listing = *state_of(op).listing;
   for (const OpId part : listing.parts) shared.requests.take(part);
-  // A Redis client's scan overlaps a flush, and ends with it. A backup must report that instead.
+  // A flush replaces a Redis bucket with an empty one, so a client's scan ends normally. A backup
+  // (`all_replicas`) gets the error, because it would be incomplete.
   if (reply.kind == ClientReply::Kind::kError && reply.error.code == ErrorCode::kBucketNotFound &&
       is_redis(state_of(op).operation) && !listing.wants_all_replicas)
     reply = {};

@@ -4,8 +4,8 @@
 //
 // Each part reads from one owner, with failover to the next, or with `all_replicas` from all
 // reachable owners. In the latter case, a local replica lists the keys alone if the others report
-// the same clock, much like the digest reads of Apache Cassandra. A Redis scan normally reads from
-// the *home*, the owner that executes the partition's Redis commands (state/home_route.h).
+// the same vnode clock, much like the digest reads of Apache Cassandra. A Redis scan normally reads
+// from the *home*, the owner that executes the partition's Redis commands (state/home_route.h).
 //
 // The work per page is bounded, so a page that is not the last one may be short or even empty.
 // Owners report how many deleted and expired keys they scanned (`skipped_keys`) and,
@@ -36,7 +36,7 @@ class KeyLister : Component {
   void request_at_home(OpId op, const OwnerSets& sets, KeyList&& list);
   void request_at_replicas(OpId op, const OwnerSets& sets, KeyList&& list);
   void merge_replica_reply(KeyListReply&& reply);
-  bool try_complete_part(OpId op);
+  bool try_complete_part(OpId op);  // returns true if the part is done, which may invalidate `op`
   void collect_parts(OpId op);
 };
 

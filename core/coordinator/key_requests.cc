@@ -28,7 +28,8 @@ bool serves_reads(const Turn& turn) {
 
 }  // namespace
 
-// The read takes no locks, because it completes within this call.
+// The read takes no locks, because it completes within this call. It must still not overtake a
+// conflicting request of its connection. Only the normal path checks a causal context.
 bool KeyRequests::try_cached_read(const ClientRequest& request) {
   const bool reads_whole_key = row_of(request.operation).is_key_op && !mutates(request.operation) &&
                                request.elements.empty() && request.limit == 0 && !request.after;
@@ -36,7 +37,7 @@ bool KeyRequests::try_cached_read(const ClientRequest& request) {
   if (!serves_reads(turn) || !is_allowed(request, turn)) return false;
   const LockTable& locks = shared.responder.locks();
   if (locks.lock_count() != 0 && !locks.can_acquire(locks_for(request))) return false;
-  // Unlike bucket_of(), this skips Redis databases that were never written, which need more checks.
+  // Unlike bucket_of(), this skips unopened (not yet created) Redis databases: see check_bucket().
   const Bucket* bucket = request.bucket.empty()
                              ? bucket_of(request, turn)
                              : turn.configuration.bucket(std::string_view(request.bucket));
@@ -78,7 +79,7 @@ std::optional<CachedKey> KeyRequests::find_cached(const ClientRequest& request,
   read.needs_members = needs_members;
   const bool local_suffices = is_sole_owner(read.placement, turn) ||
                               (!is_strict(bucket) && is_local_quorum(read.placement, turn));
-  // `all_replicas` needs every owner and a context in the reply, which a cached program lacks.
+  // `all_replicas` needs every owner, and a causal context, which a cached Redis reply lacks.
   if (request.all_replicas && !(read.wants_context && is_sole_owner(read.placement, turn)))
     return std::nullopt;
   read.needs_home = needs_home(request);
@@ -101,8 +102,8 @@ LockRequest KeyRequests::locks_for(const ClientRequest& request) const {
     const Bucket* bucket = turn.configuration.bucket(default_bucket(request.operation));
     if (bucket) name = bucket->config.name;
   }
-  // In a single-node cluster without a recent rejection, Writer::start() sends every mutation
-  // directly to its vnode.
+  // In a single-node cluster whose vnodes are all usable, Writer::start() sends each mutation
+  // directly to its vnode, which keeps their order. Mutations of one key can then share its lock.
   const bool in_order = turn.configuration.members.size() == 1 &&
                         shared.local_replicas.are_all_usable() && !turn.disk_stalled;
   return locks_for_request(request, name, in_order);

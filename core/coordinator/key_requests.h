@@ -1,5 +1,5 @@
 // Checks a request for one key against its bucket, and passes it to Reader or Writer. A read that
-// the cache of the local vnode (this node's replica of the partition) can serve completes here.
+// this shard's cache can serve for the local vnode (this node's replica) completes here.
 //
 // A bucket is strict if W + R > N. A placement is a partition at one replication factor. A
 // request's `r` of 0 selects the bucket's quorum. Redis commands are sent as a *program*, which
@@ -26,7 +26,8 @@ class KeyRequests : Component {
 
  private:
   // Looks up a key if the local vnode alone may serve it. On success, `now_ms` in the result is the
-  // time at which expiry must be evaluated. May advance the HLC.
+  // time at which expiry must be evaluated. May advance the HLC. `needs_members`: the read needs
+  // more than the key's header.
   std::optional<CachedKey> find_cached(const ClientRequest& request, const Bucket& bucket,
                                        bool needs_members);
 };

@@ -22,6 +22,8 @@ Observation* observation_of(RequestState& pending, const Turn& turn) {
 
 }  // namespace
 
+// It is not needed with a single member, if W + R > N makes mutations read a quorum first
+// (C16), or for Redis (`runs_programs`), where one owner orders the commands on a key.
 bool uses_node_context(const Bucket& bucket, const Turn& turn) {
   return turn.configuration.members.size() > 1 && !is_strict(bucket) &&
          !types::data_type(bucket).layout().runs_programs;
@@ -35,7 +37,7 @@ bool try_plan_read_first(QuorumState& quorum, const KeyMutationReply& rejection)
   if (!required.ok()) return false;
   quorum.reads.causal_context = std::make_shared<const CausalToken>(*std::move(required));
   mutation.has_read_first = quorum.write->needs_read = quorum.reads.wants_all_replicas = true;
-  quorum.responses_needed = 1;
+  quorum.responses_needed = 1;  // try_complete_read_first() decides when the responses suffice
   quorum.retry_round = 0;
   return true;
 }
@@ -56,7 +58,7 @@ void NodeContextTracker::observe_mutation(RequestState& pending) {
   Observation* observation = quorum.is_applied() ? observation_of(pending, turn) : nullptr;
   if (!observation) return;
   if (!pending.has_single_entry()) return observation->dots.raise(quorum.write->dot);
-  // Only the context has the exact timestamp.
+  // Only the reply's causal context has the exact HLC timestamp.
   if (const absl::StatusOr<CausalToken> token = decode_token(quorum.reply.context); token.ok())
     observation->hlc = token->hlc;
 }
@@ -75,15 +77,15 @@ bool NodeContextTracker::try_complete_read_first(OpId op) {
   // the responders have seen.
   const OwnerMask missing = quorum.sets.members & ~quorum.reads.responders;
   const OwnerMask awaited = missing & ~suspected_replicas(quorum.sets, turn);
-  // A write that no replica has was lost with its disk, and needs no cancellation. Former owners
-  // that are still handing off their data (draining) may have it too, and so may other sites.
+  // A write that no replica has was lost with its disk, and need not be removed. Only a response
+  // from every replica proves that, and draining owners and other sites are not read.
   const bool has_all_replicas =
       missing == 0 && turn.site.is_only_site &&
       turn.configuration.partition(pending.placement).draining_owners.empty();
   const bool is_covered =
       has_all_replicas || quorum.reads.merged_token.past.covers(quorum.reads.causal_context->past);
   KeyMutation& mutation = quorum.write->mutation;
-  // Only a removal without a client's causal token depends on the node context (D19).
+  // Only a removal without a client's causal token always needs those writes (D19).
   const bool is_removal = !mutation.causal_context && types::is_removal(mutation.operation);
   if (is_covered || !is_removal) {
     // Wait for the remaining healthy owners, but only until the first retry.

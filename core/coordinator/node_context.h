@@ -1,12 +1,13 @@
-// The coordinator's part of D19: a mutation through this node supersedes whatever earlier requests
-// through this node have read or written, even if W + R <= N and it has no causal context.
+// The coordinator's part of D19 (docs/internals/replication.md): a mutation of a register, set or
+// counter supersedes what earlier requests through this process have read or written, even if
+// W + R <= N and it has no causal context.
 //
 // The node context (core/shard/node_context.h) records the writes that this node has shown to
 // clients on behalf of other nodes' replicas. A reply that shows such writes is held until the
-// key's shard has recorded them. That shard attaches the node context to later mutations. An owner
-// that may be behind it rejects the mutation. The coordinator then reads the key from all owners
-// (the "read first"), has the result sent to the executing owner, and repeats the mutation, as for
-// a mutation with W + R > N (C16).
+// key's shard has recorded them. That shard attaches the node context to later mutations that
+// depend on the key's state. A register needs only its timestamp. For a set or counter, an owner
+// that may lack writes rejects the mutation. The coordinator then reads the key from all owners
+// (the "read first"), has the result sent to the executing owner, and repeats the mutation.
 #pragma once
 
 #include "core/coordinator/component.h"
@@ -20,8 +21,8 @@ class NodeContextTracker : Component {
   // The observe_ functions record that the reply shows a write that the local replica may lack.
   void observe_entry(RequestState& pending, const crdt::Entry& entry);
   void observe_mutation(RequestState& pending);
-  // Sends the mutation without the read, because the key is too large. Only an owner that already
-  // has the writes can then execute it.
+  // Sends the mutation without the read, because the key is too large. If the mutation needs the
+  // node context's writes, only an owner that already has them can then execute it.
   void abandon_read_first(OpId op);
   // Continues the mutation with the responses so far, or fails it, and returns true. Returns false
   // to wait: for healthy owners until the first retry, or for writes that a removal must observe.
@@ -32,7 +33,7 @@ class NodeContextTracker : Component {
 bool uses_node_context(const Bucket& bucket, const Turn& turn);
 
 // If an owner has rejected the mutation because it may be behind the node context, prepares a read
-// for the next attempt and returns true.
+// for the next attempt and returns true. Returns false otherwise, or if one was already planned.
 bool try_plan_read_first(QuorumState& quorum, const KeyMutationReply& rejection);
 
 }  // namespace vordb::coordinator

@@ -28,8 +28,8 @@ void Responder::respond(ClientId client, const LockRequest& locks, ClientReply&&
   turn.env.network.reply(client, std::move(reply));
 }
 
-// Returns false, and leaves `reply` unchanged, if the node context already covers the reply. That
-// is known only for registers, whose observation is a timestamp without dots.
+// Returns true if it has taken `reply` to hold it, and false if the node context already covers the
+// reply. That is known only for registers, whose observation is a timestamp without dots.
 bool Responder::try_hold_reply(OpId op, const RequestState& pending, ClientReply& reply,
                                Turn& turn) {
   Observation observation = *pending.quorum->observation;

@@ -1,10 +1,10 @@
 // Sends replies, and orders the requests of each connection: a request holds its locks
 // (state/lock_table.h) from its start until its reply.
 //
-// A reply that shows writes of another node's replica is held until the key's shard has added them
-// to the node context, the record of the writes that later mutations through this node must
-// supersede (D19 in docs/internals/replication.md). An Observation carries the writes to that
-// shard, which returns it as confirmation.
+// If its bucket uses the node context, a reply that shows writes of another node's replica is held
+// until the key's shard has added them to it. The node context records the writes that later
+// mutations through this node must supersede (D19 in docs/internals/replication.md). An Observation
+// carries the writes to that shard, which returns it as confirmation.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +31,7 @@ class Responder {
   AdmittedRequest pop_unblocked();
 
   // Releases the locks and sends the reply. Its causal context, which clients send back with later
-  // requests, is signed so that the cluster can verify it, or omitted if it is too large.
+  // requests, is signed so that the cluster can verify it, or omitted if no request could carry it.
   void respond(ClientId client, const LockRequest& locks, ClientReply&& reply, Turn& turn);
   // Like respond(), but holds the reply until release_held_reply() if the node context needs it.
   void complete(OpId op, const RequestState& pending, ClientReply&& reply, Turn& turn) {
@@ -40,7 +40,7 @@ class Responder {
     respond(pending.client, pending.locks, std::move(reply), turn);
   }
   void release_held_reply(const Observation& recorded, Turn& turn);
-  // For a node that has joined another cluster.
+  // Call when the node has rejoined with an empty store, which clears its node context.
   void forget_recorded_timestamps() { recorded_hlcs_.clear(); }
 
   // The number of requests that are blocked, unblocked but not started, or have a held reply.

@@ -15,8 +15,8 @@ namespace vordb::coordinator {
 namespace {
 
 // Whether a retry counts against the retry budget, which keeps retries from amplifying an overload.
-// Retries in these stages make owners read and resend data. Trying another replica is cheap and
-// bounded by the number of replicas, so it needs no budget.
+// Retries in these stages resend a mutation or push entries, which loads the owners. Those in the
+// other stages only repeat a read or choose an owner again, and are not limited.
 bool needs_retry_budget(const RequestState& pending) {
   if (!pending.quorum) return false;
   const Stage stage = pending.quorum->stage;
@@ -24,7 +24,7 @@ bool needs_retry_budget(const RequestState& pending) {
          stage == Stage::kRepairingOwner || stage == Stage::kWritingBack;
 }
 
-// Whether a Redis request waits for an owner that has gone offline, which will never respond.
+// Whether a Redis request waits for an owner that has gone offline, so that no reply is expected.
 bool has_lost_executor(const QuorumState& quorum, const Turn& turn) {
   return (quorum.stage == Stage::kMutating || quorum.stage == Stage::kReadingOne) &&
          turn.peers.is_offline(quorum.home.executor());
@@ -50,7 +50,8 @@ bool has_obsolete_estimate(const RequestState& pending, const ResponseSizes& siz
 void Retrier::resume_with_bytes() {
   const auto [op, bytes] = shared.transfers.grant();
   RequestState* pending = shared.requests.find(op);
-  if (!pending) return shared.transfers.cancel(bytes);
+  if (!pending) return shared.transfers.cancel(bytes);  // it has ended or restarted meanwhile
+  // After a very large transfer was too slow, others of that size are shed for a while.
   if (shared.transfers.is_backing_off(bytes, turn)) {
     shared.transfers.cancel(bytes);
     return fail(op, shared.concurrency.shed());
@@ -128,7 +129,7 @@ void Retrier::expire(OpId op) {
 
 void Retrier::retry(OpId op) {
   RequestState* pending = shared.requests.find(op);
-  if (!pending) return;
+  if (!pending) return;  // a part of a listing that has just ended
   if (pending->part) return KeyLister(*this).request_part(op);
   if (has_obsolete_estimate(*pending, shared.transfers.response_sizes(), turn)) {
     pending->awaits_bytes = false;
@@ -138,6 +139,7 @@ void Retrier::retry(OpId op) {
   }
   // The wait for a reservation has reached its limit (Component::wait_for_bytes()).
   if (pending->awaits_bytes) return fail(op, shared.concurrency.shed());
+  // Without budget, the request stays due, and the next tick tries again.
   if (needs_retry_budget(*pending) && !shared.concurrency.try_acquire_retry()) return;
   QuorumState& quorum = *pending->quorum;
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(++quorum.retry_round, turn);
@@ -163,7 +165,8 @@ void Retrier::apply_configuration(OpId op) {
   if (bucket != 0 && !turn.configuration.bucket(bucket)) {
     if (!pending.current_database(turn.configuration)) return fail_bucket_dropped(op);
     // A Redis write overlaps a flush. If it has a result, it took effect just before the flush.
-    // Otherwise it moves to the new bucket, unless the old one executes it.
+    // Otherwise it moves to the new bucket: now, or after its wait for a reservation. One that was
+    // sent (kMutating) first awaits its reply, because the old bucket may have executed it.
     if (quorum.stage == Stage::kCollecting ||
         (quorum.stage == Stage::kWritingBack && !quorum.reads.is_checking_removal()))
       return finish(op, std::move(quorum.reply));
@@ -181,16 +184,16 @@ void Retrier::apply_configuration(OpId op) {
   pending.raise_quorums(turn.configuration);
   quorum.tried_owners = quorum.reads.outvoted_owners = quorum.retry_round = 0;
   quorum.home.reset();
-  if (pending.awaits_bytes) return;
+  if (pending.awaits_bytes) return;  // resume_with_bytes() starts the attempt
   if (quorum.write) return Writer(*this).adopt_new_owners(op);
   Reader(*this).read(renew_id(op), ReadStep::kQuery);
 }
 
-// Requests on a dropped bucket fail. A mutation that was sent to an owner may have been applied,
+// Ends a request on a dropped bucket. A mutation that was sent to an owner may have been applied,
 // and read by a client, before the bucket was dropped.
 void Retrier::fail_bucket_dropped(OpId op) {
   const RequestState& pending = state_of(op);
-  // A Redis read overlaps a FLUSHDB, and takes effect right after it.
+  // A Redis read counts as later than the flush or deletion, so it succeeds and finds no key.
   if (!pending.quorum->read.program.empty())
     return finish(op, build_reply(pending, /*state=*/{}, /*has_more=*/false, /*last_subkey=*/{}));
   if (mutates(pending.operation) && pending.quorum->may_be_applied()) {

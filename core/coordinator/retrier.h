@@ -16,12 +16,12 @@ class Retrier : Component {
  public:
   explicit Retrier(const Component& parent) : Component(parent) {}
 
-  // Grants the next byte reservation, and restarts its request.
+  // Grants the next byte reservation, and restarts or sheds its request.
   void resume_with_bytes();
   // Fails the requests that have timed out, and retries those that are due.
   void check_deadlines();
-  // Adapts a request with a QuorumState to the current owners. It starts a new attempt if the
-  // partition version, which identifies the set of owners, has changed (C11).
+  // Adapts a request with a QuorumState to a dropped bucket or to new owners. If the partition
+  // version has changed, it starts a new attempt (C11), but a sent mutation first awaits its reply.
   void apply_configuration(OpId op);
 
  private:

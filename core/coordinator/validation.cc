@@ -11,7 +11,7 @@ namespace vordb::coordinator {
 namespace {
 
 // Returns the name of the bucket that the request will act on. It must come from the same field
-// that the request's handler reads.
+// that the request's handler reads, or the permissions of another bucket would be checked.
 std::string_view bucket_acted_on(const ClientRequest& request) {
   const OperationRow& row = row_of(request.operation);
   if (row.is_key_op && request.bucket.empty()) return row_of(row.type).default_bucket;
@@ -31,8 +31,9 @@ ClientError bucket_not_found() {
                   "create the bucket first, or check its name");
 }
 
-// Without a majority, this node may have missed the creation of the database with higher quorums.
-// That cannot happen with two members, because the creation then needs both (H9).
+// Without a majority of the Paxos acceptors, this node may have missed the creation of the database
+// with higher quorums. If several members share a single acceptor, as in a cluster of two, such a
+// creation needs all members to be available, so the database may be used (H9).
 std::optional<ClientError> check_bucket(const Bucket* bucket, const Turn& turn) {
   if (!bucket) return bucket_not_found();
   const Configuration& configuration = turn.configuration;
@@ -76,8 +77,9 @@ ClientError permission_error(const ClientRequest& request, const Configuration& 
   return forbidden_error(missing, bucket);
 }
 
-// A node outside a cluster serves nothing. A node that is about to join another cluster rejects
-// mutations, because it would lose them.
+// A node outside a cluster serves nothing. Of the service levels (service_level.h), kNormal serves
+// everything. kReadOnly is about to join another cluster, and rejects mutations, which it would
+// lose. The others reject all requests, except that the shard queues them during kStarting.
 std::optional<ClientError> check_ready(Operation operation, const Turn& turn) {
   if (turn.configuration.epoch == 0) {  // no configuration yet
     const bool bootstrapping = !turn.options.initial_members.empty();
@@ -114,7 +116,12 @@ std::optional<ClientError> check_ready(Operation operation, const Turn& turn) {
         "this node is displaced: it belongs to another cluster than the members that contact it",
         "retry on another node; see /readyz on this node for the remedy");
   }
-  if (has_no_vnodes(turn.service)) {
+  if (turn.service == ServiceLevel::kNoData) {
+    return rejected(ErrorCode::kNotReady,
+                    "the node has discarded its data and is rejoining its cluster",
+                    "retry on another node");
+  }
+  if (turn.service == ServiceLevel::kClone) {
     return rejected(ErrorCode::kNotReady, "this node's disk is a stale clone and is not served",
                     "retry on another node");
   }
@@ -177,6 +184,7 @@ std::optional<ClientError> check_quorum(const ClientRequest& request, const Buck
   }
   const uint32_t bucket_quorum = is_write ? bucket.config.write_quorum : bucket.config.read_quorum;
   const uint32_t needed = requested == 0 ? bucket_quorum : requested;
+  // A shortcut that avoids building the OwnerSets: this node is an owner, so one replica exists.
   if (needed == 1 && is_local_quorum(placement, turn)) return std::nullopt;
   return check_replica_count(needed, OwnerSets::of(turn.configuration, placement, turn.site.id),
                              turn);
@@ -212,6 +220,7 @@ std::optional<ClientError> check_mutation(const ClientRequest& request, const Bu
     return rejected(ErrorCode::kBadRequest, "expires_at was given, but the bucket has no TTL",
                     "omit expires_at, or use a bucket with ttl_seconds");
   }
+  // A removal removes exactly the writes in its context, which covers only one placement.
   if (types::is_removal(request.operation) && mutation.causal_context &&
       mutation.causal_context->placement != mutation.placement) {
     return rejected(ErrorCode::kBadRequest, "the context belongs to a key in another partition",

@@ -16,11 +16,12 @@
 namespace vordb::coordinator {
 
 ClientError bucket_not_found();
-// Returns an error if `bucket` is null, or is an unopened Redis database while this node cannot
-// reach a majority. A numbered database is unopened until its first write creates it (H9).
+// Returns an error if `bucket` is null, or is an unopened Redis database whose creation this node
+// may have missed. A numbered database is unopened until its first write creates it (H9).
 std::optional<ClientError> check_bucket(const Bucket* bucket, const Turn& turn);
 
-// Returns the bucket name in the request's `config`, or else its `bucket`.
+// Returns the name of the bucket that any kind of request names: create_bucket has it in `config`,
+// and the others in `bucket`. It is empty if the request names none, or uses a default bucket.
 std::string_view target_bucket_name(const ClientRequest& request);
 
 // Whether the user's grants allow the request (C31).
@@ -41,7 +42,7 @@ std::optional<ClientError> check_key_request(const ClientRequest& request, const
 // Checks the request's `w` or `r`, or the bucket's quorum if it has none.
 std::optional<ClientError> check_quorum(const ClientRequest& request, const Bucket& bucket,
                                         PlacementId placement, const Turn& turn);
-// Checks that the cluster can have `needed` replicas, because quorums are never lowered. If there
+// Checks that this site can have `needed` replicas, because quorums are never lowered. If there
 // are enough members but too few owners, the request waits for a move that adds them.
 std::optional<ClientError> check_replica_count(unsigned needed, const OwnerSets& sets,
                                                const Turn& turn);
