@@ -62,7 +62,9 @@ struct KeyMutation {
   bool uses_node_context = false;
   // Whether that also requires the owner to have the writes in `node_context`, as for a removal.
   bool checks_node_context = false;
-  bool has_read_first = false;  // the coordinator has reacted to KeyMutationReply::needs_read
+  // Whether the coordinator has planned the read that KeyMutationReply::needs_read requests. That
+  // read may be unfinished or abandoned. The quorum read of C16 does not set this.
+  bool has_read_first = false;
   HomeRole home_role = HomeRole::kNone;
   PlacementId placement;
   BucketId bucket = 0;

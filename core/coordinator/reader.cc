@@ -20,7 +20,7 @@ namespace vordb::coordinator {
 namespace {
 
 constexpr uint32_t kProbeElements = 100;  // page size for probe_set()
-// A read of more than this fraction of the byte budget first queries only the replicas it needs.
+// A read above this fraction of the node's byte budget first queries only the replicas it needs.
 constexpr uint64_t kLargeReadDivisor = 16;
 
 const KeyState& or_absent(const std::shared_ptr<const KeyState>& state) {
@@ -32,7 +32,7 @@ std::string_view last_subkey(const KeyState& state) {
   return state.entries.empty() ? std::string_view() : state.entries.back().subkey;
 }
 
-// Returns the best members of `candidates` that form a quorum and include the mutator, if any.
+// Returns the mutator, if any, and the best `candidates` that complete a quorum, or else all.
 OwnerMask minimal_quorum(const QuorumState& quorum, OwnerMask candidates, const Turn& turn) {
   OwnerMask chosen = quorum.sets.bit(quorum.mutator());
   while (!quorum.sets.has_quorum(chosen, quorum.responses_needed)) {
@@ -44,8 +44,8 @@ OwnerMask minimal_quorum(const QuorumState& quorum, OwnerMask candidates, const 
   return chosen;
 }
 
-// An owner counts as unreachable if it is suspected, has returned an error, or has not responded
-// within half of the time that remained when it was asked.
+// Whether a read of all replicas must still wait for a current owner. It does not wait for one that
+// is suspected or has returned an error, nor for more than half of the time left when it began.
 bool awaits_reachable_owner(const RequestState& pending, const Turn& turn) {
   const QuorumState& quorum = *pending.quorum;
   const OwnerMask done =
@@ -91,7 +91,8 @@ uint8_t Reader::plan_program(AdmittedRequest& request, const Bucket& bucket,
                    .plan_read(types::ReadQuery::of(read), turn.env.random)
                    .selection.member_count();
   read.quorums = owner_quorums(bucket, request.r);
-  // A backup of the last replica must be possible, even if R is 1 and W is higher.
+  // A read quorum of 1 is dropped for a sole owner, and for a backup with r = 1, which must work
+  // without W owners when only one replica is left.
   if (read.quorums.read <= 1 &&
       (is_sole_owner(read.placement, turn) || (request.all_replicas && request.r == 1)))
     read.quorums = {};
@@ -115,7 +116,7 @@ uint8_t Reader::plan_merge(AdmittedRequest& request, const Bucket& bucket,
   // A request with an r below the bucket's R gets no consistency guarantee.
   quorum.client_read.is_strict = is_strict(bucket) && r >= bucket.config.read_quorum &&
                                  !(r == 1 && is_sole_owner(read.placement, turn));
-  // A backup of the last replica must be possible, even if R is 1 and W is higher.
+  // A backup with r = 1 must work when only one replica is left, so it does not wait for W owners.
   if (request.all_replicas && request.r == 1) quorum.client_read.is_strict = false;
   quorum.w = quorum.client_read.is_strict ? bucket.config.write_quorum : 0;
   // A strict read completes once W owners hold its result, which W equal responses prove (C14).
@@ -142,7 +143,7 @@ void Reader::start(AdmittedRequest&& request, const Bucket& bucket) {
   if (std::optional<ClientError> error = check_quorum(request, bucket, read.placement, turn))
     return reject(request, *std::move(error));
   RequestState pending = make_key_state(request, bucket, read.placement);
-  // HLC timestamps never decrease, so an expired key cannot become visible again.
+  // The HLC never decreases, so setting the wall clock back does not revive an expired key.
   if (can_expire(bucket)) pending.now_ms = shared.hlc.tick(turn.env.clock.now()).ms();
   read.partition_version = pending.partition_version;
   read.now_ms = pending.now_ms;
@@ -162,12 +163,11 @@ void Reader::start(AdmittedRequest&& request, const Bucket& bucket) {
   this->read(shared.requests.insert(std::move(pending)), ReadStep::kQuery);
 }
 
-// The function is re-entered at `step` after each wait.
 void Reader::read(OpId op, ReadStep step, const MergedResponses* merged) {
   QuorumState& quorum = quorum_of(op);
   switch (step) {
     case ReadStep::kQuery:
-      // 1. Ask a quorum, or one owner. The response of one that is not stale needs only step 3.
+      // 1. Query a quorum, or one owner. Step 2 follows only if there are responses to merge.
       if (!quorum.read.single_replica) return begin_quorum_read(op);
       quorum.stage = Stage::kReadingOne;
       quorum.tried_owners = 0;
@@ -187,12 +187,14 @@ void Reader::retry(OpId op) {
   QuorumState& quorum = quorum_of(op);
   if (quorum.stage == Stage::kReadingOne) {
     if (quorum.home.is_required()) return retry_at_home(op);
+    // The owner is late. Try the next one, or settle for the stale response that is already here.
     return quorum.reads.responses.empty() ? read_next_replica(op) : merge_reads(op);
   }
   if (quorum.reads.wants_all_replicas && try_merge_reads(op)) return;
   // All replicas have responded, but the responses were insufficient. Read them again, because
   // they may have received more data since.
   if ((quorum.sets.members & ~quorum.reads.responders) == 0) return begin_quorum_read(renew_id(op));
+  // If the responses are probably just late, a resend would only add load.
   if (shared.concurrency.is_delayed_by_overload(quorum, turn)) return;
   send_reads(op, ~quorum.reads.responders);
 }
@@ -213,6 +215,7 @@ void Reader::read_next_replica(OpId op) {
   // A stale response is used alone if no healthy owner is left.
   if (!quorum.reads.responses.empty() && (to == 0 || turn.peers.is_suspected(to)))
     return merge_reads(op);
+  // All owners have been tried. Start over after a delay, unless errors have used up the retries.
   if (to == 0) {
     if (quorum.error && quorum.retry_round >= turn.env.knobs.coordinator.max_retry_rounds)
       return fail(op, *quorum.error);
@@ -225,8 +228,8 @@ void Reader::read_next_replica(OpId op) {
   send_reads(op, quorum.sets.bit(to));
 }
 
-// A lost request is repeated, but only to the same owner (H3).
-// Without an executor, the next tick tries again. The retry is due by fallback_us() at the latest.
+// Without an executor, the next tick retries. A retry is also due at fallback_us(), when a silent
+// executor is abandoned (H4). Until then, slowness alone does not change the executor (H3).
 void Reader::schedule_home_retry(RequestState& pending) {
   QuorumState& quorum = *pending.quorum;
   const uint64_t now_us = turn.env.clock.monotonic_us();
@@ -291,11 +294,11 @@ void Reader::begin_quorum_read(OpId op) {
 void Reader::send_reads(OpId op, OwnerMask to) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
-  // Slow start: until a bucket's first response, each read is assumed to be large.
+  // Until a bucket's first response, assume a size that lets only `initial_reads` run at once.
   const uint64_t initial = shard_byte_budget(turn) / turn.env.knobs.coordinator.initial_reads;
   const uint64_t expected = shared.transfers.response_sizes().estimate(quorum.read, initial);
   if (expected > pending.reserved_bytes) return wait_for_bytes(op, expected);
-  // An equal share of the budget spares most reads of unknown size a second attempt.
+  // Even without a reservation, allow an equal share of the budget, so that most reads fit.
   const uint64_t share = turn.env.buggify(CoordinatorFaultPoint::kForceByteReservation)
                              ? 0
                              : shard_byte_budget(turn) / shared.requests.size();
@@ -319,7 +322,7 @@ void Reader::handle_read_reply(KeyReadReply&& reply) {
   }
   shared.concurrency.record_response(reply.node, turn);
   RequestState* pending = shared.requests.find(reply.op);
-  if (!pending || !pending->quorum) return;
+  if (!pending || !pending->quorum) return;  // the attempt has ended
   const Stage stage = pending->quorum->stage;
   pending->timer.record_event(node_or_self(reply.node, turn) == turn.node, turn);
   // The copy of an outvoted owner is corrupt (D24), so its response counts as an error.
@@ -332,7 +335,7 @@ void Reader::handle_read_reply(KeyReadReply&& reply) {
     shared.transfers.response_sizes().record(pending->quorum->read, bytes,
                                              max_unreserved_bytes(turn));
   }
-  // The response exceeded `max_bytes`, so the owner has sent only its size.
+  // The response exceeded `max_bytes`. That is irrelevant if the request is no longer reading.
   if (reply.required_bytes != 0) {
     if (stage == Stage::kReadingOne || stage == Stage::kReadingQuorum)
       wait_for_bytes(reply.op, reply.required_bytes);
@@ -367,6 +370,7 @@ void Reader::handle_single_read(OpId op, KeyReadReply&& reply) {
   QuorumState& quorum = *pending.quorum;
   const bool is_sole_owner =
       turn.site.is_only_site && quorum.sets.nodes.size() == 1 && quorum.sets.nodes[0] == turn.node;
+  // Retry an error, unless no other owner exists or the key is too large for any of them.
   if (reply.error && !is_sole_owner && reply.error->code != ErrorCode::kTooLarge) {
     quorum.error = *std::move(reply.error);
     return read_next_replica(op);
@@ -392,7 +396,8 @@ void Reader::handle_single_read(OpId op, KeyReadReply&& reply) {
   read(op, ReadStep::kReply);
 }
 
-// Results cannot be merged, so that of a stale owner is used only if no other one is left (D18).
+// Results of programs cannot be merged, so that of a stale owner is dropped if another owner is
+// available (D18). It is kept if HomeRoute chose the executor, or it obtained a read quorum.
 void Reader::complete_program(OpId op, KeyReadReply&& reply) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
@@ -416,8 +421,8 @@ void Reader::complete_program(OpId op, KeyReadReply&& reply) {
   finish(op, std::move(out));
 }
 
-// Handles one response to a quorum read. A response from an owner with another partition version,
-// and thus another view of the owners, is ignored and requested again (C11).
+// Handles one response to a quorum read. It ignores duplicates, non-owners, and owners with another
+// partition version, and thus another view of the owners (C11). A retry queries the latter again.
 void Reader::handle_quorum_read(OpId op, KeyReadReply&& reply) {
   if (turn.env.buggify(CoordinatorFaultPoint::kIgnoreReadResponse)) return;
   RequestState& pending = state_of(op);
@@ -427,12 +432,14 @@ void Reader::handle_quorum_read(OpId op, KeyReadReply&& reply) {
   if (bit == 0 || reply.has_version_changed || (quorum.reads.responders & bit) != 0) return;
   if (reply.error) {
     if (reply.error->code == ErrorCode::kTooLarge) {
+      // The read that D19 adds to a mutation is optional: an owner may already have the writes.
       if (quorum.write && quorum.write->mutation.has_read_first)
         return NodeContextTracker(*this).abandon_read_first(op);
       return fail(op, *reply.error);
     }
     quorum.error = *std::move(reply.error);
-    quorum.tried_owners |= bit;  // it would reject a mutation too
+    quorum.tried_owners |= bit;  // it would probably reject a mutation too
+    // An error adds no response, so it can only end the wait for all replicas.
     if (!quorum.reads.wants_all_replicas) return;
   } else {
     add_read_response(quorum, bit, std::move(reply));
@@ -440,7 +447,7 @@ void Reader::handle_quorum_read(OpId op, KeyReadReply&& reply) {
   try_merge_reads(op);
 }
 
-// Continues or fails the request if the responses are sufficient. Returns false if more are needed.
+// Returns true if the request has continued or failed, and false if it needs more responses.
 bool Reader::try_merge_reads(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
@@ -451,6 +458,7 @@ bool Reader::try_merge_reads(OpId op) {
     quorum.retry_us = std::min(quorum.retry_us, quorum.reads.all_replicas_until_us);
     return false;
   }
+  // The result must include the writes that the client has seen. The deadline reports this error.
   const CausalToken* causal_context = quorum.reads.causal_context.get();
   if (causal_context && causal_context->placement == pending.placement &&
       !quorum.reads.merged_token.past.covers(causal_context->past)) {
@@ -480,7 +488,7 @@ void Reader::merge_reads(OpId op) {
   }
 }
 
-// Builds the reply. Returns false if it must wait for a write-back or another read.
+// Builds the reply. Returns true if it is ready, and false if a write-back or new read has begun.
 bool Reader::try_complete_read(OpId op, const MergedResponses& merged) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
@@ -505,8 +513,8 @@ bool Reader::try_complete_read(OpId op, const MergedResponses& merged) {
         quorum.reply.missing_replicas.push_back(turn.configuration.member(node)->node_id);
     }
   }
-  // A strict read collects the entries that need a write-back. Any other read records the entries
-  // that the local replica lacks, so that later mutations through this node supersede them (D19).
+  // A strict read collects the entries that need a write-back. Any other read records those that
+  // the local replica may lack, so that later mutations through this node supersede them (D19).
   OwnerMask holders = quorum.reads.responders;
   const OwnerMask local = quorum.sets.bit(turn.node);
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
@@ -532,7 +540,6 @@ bool Reader::try_complete_read(OpId op, const MergedResponses& merged) {
 
 // An empty page after the last element does not reveal whether the set exists. In that case the set
 // is read from the beginning until an element is found, and the reply reports only its existence.
-// Returns true if another read was started, and false if `reply` is final.
 bool Reader::probe_set(OpId op, ClientReply& reply) {
   RequestState& pending = state_of(op);
   if (pending.operation != Operation::kSetMembers) return false;

@@ -1,24 +1,25 @@
-// Reads one key from its owners. If W+R <= N and R is 1, one response is enough, and the owners are
-// tried one at a time. If the responding owner is still fetching writes that it missed, another one
-// is read and both responses are merged (D18). Otherwise the owners are read in parallel, and the
-// first R responses of each owner set are merged. A partition has two owner sets while it moves.
+// Reads one key from its owners. A *quorum read* queries them in parallel, and merges the responses
+// once it has R from each owner set. A moving partition has two owner sets. If R is 1 and
+// W + R <= N, the owners are instead tried one at a time. If the one that responds is *stale* (it
+// may still lack writes), another one is read too, if possible, and the responses are merged (D18).
 //
-// If W+R > N (a strict read), the client gets its reply once W owners hold every merged entry
-// (C15): immediately if W of the responses show that, and otherwise after a write-back, which
-// copies the entries to them (repairer.h). At least W owners are therefore read even if R is lower,
-// since reading them takes one round trip and writing back to them takes two.
+// If W + R > N, a read is normally *strict* (see plan_merge()): the client gets its reply once W
+// owners hold each merged entry (C15). Unless the responses show that, a *write-back* first copies
+// the entries to them (repairer.h). A strict read waits for W responses even if R is lower, because
+// that usually saves the write-back.
 //
-// The size of a response is unknown in advance. An owner whose response would exceed the request's
-// byte allowance returns only its size, and the read is repeated once that size is reserved in
-// the shard's byte budget (I8). Later reads make their reservation first (ResponseSizes).
+// The size of a response is unknown in advance. An owner whose response would exceed the read's
+// `max_bytes` shortens a page, or else returns only the size to allow for. The read is then
+// repeated once that size is reserved in the shard's byte budget (I8). Later reads reserve it
+// beforehand (ResponseSizes in load/admission.h).
 //
-// A program, such as Redis commands, is executed by one owner, which obtains the quorums itself
-// (H7). While nothing fails, that executor is the *home*, the owner that orders the placement's
-// Redis commands (home_route.h). A read with `all_replicas`, as for a backup, waits for all
-// reachable owners.
+// Redis commands are sent as a *program* to one owner, the *executor*, which obtains the quorums
+// itself (H7). That is normally the placement's *home* (state/home_route.h), unless the client
+// allows stale reads or sets `all_replicas`. With that option, which backups use, a read waits for
+// all reachable owners.
 //
-// A mutation that depends on the key's state begins with the same read (C16, D19). The result is
-// sent to the owner that will execute the mutation, the mutator.
+// A mutation may begin with a quorum read too (C16, D19). The merged responses then go to the
+// Writer, which has other owners send missing entries to the *mutator*, the executing owner.
 #pragma once
 
 #include <string_view>
@@ -27,8 +28,13 @@
 
 namespace vordb::coordinator {
 
-// The points at which a read continues after a wait. See Reader::read().
-enum class ReadStep { kQuery, kWriteBack, kReply };
+// The points at which Reader::read() can be entered. In contrast, a Stage (state/request_state.h),
+// such as kReadingOne or kWritingBack, names what the request waits for between two steps.
+enum class ReadStep {
+  kQuery,      // discard any responses, and query the owners
+  kWriteBack,  // build the reply from merged responses; write back only if a strict read needs it
+  kReply       // send the reply, unless probe_set() needs another read
+};
 
 class Reader : Component {
  public:
@@ -36,8 +42,7 @@ class Reader : Component {
 
   // Checks and starts a client's read.
   void start(AdmittedRequest&& request, const Bucket& bucket);
-  // Runs the stages of a client's read from `step` until it must wait. kQuery discards earlier
-  // responses. kWriteBack needs `merged`.
+  // Runs a client's read from `step` until it must wait or ends. kWriteBack needs `merged`.
   void read(OpId op, ReadStep step, const MergedResponses* merged = nullptr);
 
   // ---- reading from owners, also for a mutation
@@ -46,7 +51,8 @@ class Reader : Component {
   void begin_quorum_read(OpId op);
   // Handles one owner's entries, error or response size.
   void handle_read_reply(KeyReadReply&& reply);
-  // Merges the responses, and continues with read() or Writer::write().
+  // Merges the responses, and continues with read() or Writer::write(). If they disagree on a
+  // removal, that may be checked first (Repairer::try_check_removals()).
   void merge_reads(OpId op);
   // Call when the stage kReadingOne or kReadingQuorum is overdue.
   void retry(OpId op);
@@ -66,6 +72,8 @@ class Reader : Component {
   bool try_merge_reads(OpId op);
   void complete_program(OpId op, KeyReadReply&& reply);
   bool try_complete_read(OpId op, const MergedResponses& merged);
+  // For an empty later page of a set, reads again to tell "no more elements" from "no such set".
+  // Returns true if it has started a read, and false if `reply` is final.
   bool probe_set(OpId op, ClientReply& reply);
 };
 

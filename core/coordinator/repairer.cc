@@ -46,7 +46,7 @@ void Repairer::read_repair(const RequestState& pending, const MergedResponses& m
   if (turn.env.buggify(CoordinatorFaultPoint::kSkipReadRepair)) return;
   const QuorumState& quorum = *pending.quorum;
   OwnerMask holders = quorum.reads.responders;  // the owners that are up to date for every entry
-  KeyPush push;  // without an operation ID, because no acknowledgement is needed
+  KeyPush push;  // without an operation ID, so any acknowledgement is ignored
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
     if (entry.holders == quorum.reads.responders) continue;
     holders &= entry.holders;
@@ -73,8 +73,8 @@ void Repairer::read_repair(const RequestState& pending, const MergedResponses& m
   }
 }
 
-// Called twice per check. The first call makes the owners that lack the write push the entry. Once
-// the removal is confirmed, the second counts the responders that have accepted it as holders.
+// A check pushes the state without the write. Once the removal is confirmed, check_push_acks() has
+// the responses merged again, and this call counts the responders that accepted it as holders.
 bool Repairer::try_check_removals(OpId op, MergedResponses& merged) {
   QuorumState& quorum = quorum_of(op);
   // Without overlapping quorums, a client's read may see any replica's state, and must not wait for
@@ -101,14 +101,14 @@ bool Repairer::try_check_removals(OpId op, MergedResponses& merged) {
   quorum.push.senders =
       holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.reads.responders;
   push_entries(op);
-  check_push_acks(op);
+  check_push_acks(op);  // a majority may have the removal already
   return true;
 }
 
 // `rejector` has rejected a push of `sender`, because it would remove a write although it carries
-// no new mutation. One of the two copies is corrupt (D24). The side with a majority is right, and
-// the request is repeated without the other side. Without a majority, it fails at its deadline.
-// Either way, the rejector has started a scrub.
+// no new mutation. One of the two copies is corrupt (D24), and the rejector has started a scrub. If
+// one side is outvoted, the read is repeated without it. Otherwise the error is only recorded, for
+// the case that the request times out.
 void Repairer::handle_conflict(OpId op, OwnerMask rejector, OwnerMask sender) {
   QuorumState& quorum = quorum_of(op);
   quorum.error = replicas_differ();
@@ -160,7 +160,7 @@ void Repairer::push_entries(OpId op) {
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
 }
 
-// Continues the request if enough owners are up to date: the mutator, or W owners for a write-back.
+// Continues the request if enough owners are up to date for the purpose of the push.
 void Repairer::check_push_acks(OpId op) {
   QuorumState& quorum = quorum_of(op);
   const OwnerMask holders = up_to_date_owners(quorum);
@@ -233,7 +233,7 @@ void Repairer::handle_ack(KeyAck ack) {
   shared.concurrency.record_response(ack.node, turn);
   shared.transfers.record_ack(ack.op, node_or_self(ack.node, turn), turn);
   RequestState* pending = shared.requests.find(ack.op);
-  // A rejection other than a conflict is treated like a lost acknowledgement: the stage is retried.
+  // A rejection other than a conflict (handle_conflict()) counts as a loss: the stage is retried.
   if (!pending || !pending->quorum || (ack.is_rejected && !ack.is_conflict) ||
       turn.env.buggify(CoordinatorFaultPoint::kIgnoreAck))
     return;
@@ -259,7 +259,7 @@ void Repairer::handle_ack(KeyAck ack) {
       }
       return check_push_acks(ack.op);
     }
-    default:
+    default:  // no push or mutation is in flight
       return;
   }
 }

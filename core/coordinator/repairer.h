@@ -1,18 +1,18 @@
 // Copies data between the owners of a key on behalf of a request. The coordinator sends no data
 // itself. It sends a KeyPush to one owner, the sender, which pushes its entries to the target
-// owners. Each target acknowledges to the coordinator once they are durable. Pushes have four uses:
+// owners. Each target acknowledges to the coordinator once they are durable. Pushes have five uses:
 // - Read repair updates the owners that returned stale entries to a read. Nothing waits for it.
 // - A write-back (Stage::kWritingBack) stores a result on W owners before the client gets it, so
 //   that no later quorum read returns an older state (C15).
-//   The same stage checks a removal that the responses disagree on (D24).
-// - Stage::kRepairingOwner gives the result of a quorum read to the owner that will execute a
-//   mutation, the mutator (C16).
+// - A removal check (also Stage::kWritingBack) lets the owners accept or reject a removal (D24).
+// - Stage::kRepairingOwner gives the owner that will execute a mutation, the mutator, the entries
+//   that a quorum read has shown it to lack (C16).
 // - Stage::kCollecting resends an applied mutation to the owners that have not acknowledged it.
 //
-// If one owner's response already equals the merged result of the read, it is the only sender.
-// Otherwise every responder sends its own entries, and a target has the merged result once it has
-// acknowledged all senders. This holds because a sender's durable state only grows, and because a
-// push also conveys removals: it includes the range of dots that the sender has seen.
+// After a read, one responder that is up to date for all pushed entries is the only sender. If
+// there is none, every responder sends its own entries, and a target has the merged result once it
+// has acknowledged all senders. This holds because a sender's durable state only grows, and because
+// a push also conveys removals: it includes the range of dots that the sender has seen.
 //
 // Acknowledgements count only under the current partition version, which changes with the owners of
 // the partition (C11). An owner rejects a push under another version.
@@ -30,10 +30,11 @@ class Repairer : Component {
   void read_repair(const RequestState& pending, const MergedResponses& merged);
   // If one responder has a write that another has seen but no longer holds, it was either removed
   // or lost by a disk. For a mutation, or a strict or `all_replicas` read, this then begins a
-  // RemovalCheck and returns true. The check ends with Reader::merge_reads(), which calls this
-  // again.
+  // RemovalCheck and returns true. Returns false if the caller can use `merged`, because no check
+  // is needed or it has confirmed the removal.
   bool try_check_removals(OpId op, MergedResponses& merged);
-  // Asks PushProgress::senders to send their entries to the owners that are not up to date.
+  // Requests PushProgress::senders to send their entries to the targets that still need them: the
+  // mutator in Stage::kRepairingOwner, and otherwise all owners.
   void push_entries(OpId op);
   // Call when the stage kRepairingOwner or kWritingBack is overdue.
   void retry_push(OpId op);

@@ -17,6 +17,7 @@ namespace vordb::coordinator {
 
 namespace {
 
+// Whether the error describes the state of one owner, rather than a problem with the request.
 bool can_try_other_owner(ErrorCode code) {
   return code == ErrorCode::kUnavailable || code == ErrorCode::kNotReady ||
          code == ErrorCode::kCorrupt || code == ErrorCode::kDiskFull;
@@ -49,6 +50,7 @@ KeyRead read_for_mutation(const KeyMutation& mutation, const Bucket& bucket, con
   return read;
 }
 
+// Whether the entry is in effect, ignoring expiry. A removed entry may still be stored.
 bool is_entry_present(BucketType type, const KeyState& state, const std::string& subkey) {
   const crdt::Entry* entry = state.find(subkey);
   if (!entry) return false;
@@ -56,8 +58,8 @@ bool is_entry_present(BucketType type, const KeyState& state, const std::string&
   return types::data_type(type).is_visible({{KeyEntry{subkey, state.share(subkey)}}}, /*now_ms=*/0);
 }
 
-// Returns the entries that the reply makes a claim about although the mutation's dot does not touch
-// them. For a no-op, these are all entries of the request.
+// Returns the entries that the reply depends on, but that the mutation's delta may not replicate.
+// For a no-op, these are all entries that it acts on. A program has none.
 std::vector<std::string> unmodified_subkeys(const RequestState& pending, const Turn& turn) {
   const QuorumState& quorum = *pending.quorum;
   if (quorum.is_applied()) return quorum.write->write_back_always;
@@ -77,7 +79,7 @@ std::string scoped_request_token(const ClientRequest& request, BucketId bucket) 
   return token + request.request_token;
 }
 
-// Returns the initial state for a mutation that involves other replicas.
+// Returns the initial state for a mutation that is not, or is no longer, on the direct path.
 Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint8_t w,
                                bool read_first, const Turn& turn) {
   Box<QuorumState> box = Box<QuorumState>::make();
@@ -100,8 +102,8 @@ Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint
   return box;
 }
 
-// Lets the executor of a program obtain the quorums itself if they overlap (H7). Returns the write
-// quorum that is left to the coordinator: `w` or 1.
+// If W + R > N, lets the mutator of a program obtain the quorums itself (H7). Returns the write
+// quorum that is left to the coordinator: 1 in that case, and otherwise `w`.
 uint8_t delegate_quorums(const Bucket& bucket, uint8_t w, KeyMutation& mutation,
                          RequestState& pending, const Turn& turn) {
   const bool is_sole = w == 1 && is_sole_owner(mutation.placement, turn);
@@ -155,16 +157,16 @@ void Writer::start(AdmittedRequest&& request, const Bucket& bucket) {
   const bool sole = w == 1 && is_sole_owner(mutation.placement, turn);
   const bool is_dependent =
       !type.layout().runs_programs && type.traits(mutation, bucket).depends_on_state;
-  // The executing owner must act on the state of a read quorum (C16), unless it is the only owner.
+  // If W + R > N, the mutator must act on the state of a read quorum (C16). A sole owner has it.
   const bool read_first = !sole && is_dependent && is_strict(bucket);
   mutation.uses_node_context = is_dependent && uses_node_context(bucket, turn);
   mutation.checks_node_context = mutation.uses_node_context && !pending.has_single_entry();
   // A mutation with a context or an idempotency key may need another owner: one that has seen every
   // dot of the context, or the one that is responsible for idempotency keys (D17).
   const bool any_owner = sole || (!mutation.causal_context && mutation.request_token.empty());
-  // A large value needs a reservation, because it will be replicated.
+  // A large value that will be replicated must first reserve its size in the shard's ByteBudget.
   const bool is_large = !sole && payload_bytes(mutation) > max_unreserved_bytes(turn);
-  // The direct path: the local vnode's reply completes the request.
+  // Whether this node may be the mutator, which is one condition for the direct path.
   const bool is_local =
       needs_home(request)
           ? turn.configuration.home(mutation.placement, turn.site.id).node == turn.node
@@ -187,14 +189,13 @@ void Writer::start(AdmittedRequest&& request, const Bucket& bucket) {
   write(shared.requests.insert(std::move(pending)), WriteStep::kChooseOwner);
 }
 
-// The function is re-entered at `step` after each wait.
 void Writer::write(OpId op, WriteStep step, const MergedResponses* merged) {
   QuorumState& quorum = quorum_of(op);
   switch (step) {
     case WriteStep::kChooseOwner:
       // 1. Choose the mutator, and reserve the bytes of a large value.
       if (!try_begin_attempt(op)) return;
-      // 2. If the mutation depends on the key's state, read that from a quorum (C16, D19).
+      // 2. If the key's state must be read first, continue at step 3 with the result (C16, D19).
       if (quorum.write->needs_read) return Reader(*this).begin_quorum_read(op);
       [[fallthrough]];
     case WriteStep::kRepairOwner:
@@ -202,7 +203,7 @@ void Writer::write(OpId op, WriteStep step, const MergedResponses* merged) {
       if (merged && !try_confirm_mutator(op, *merged)) return;
       [[fallthrough]];
     case WriteStep::kExecute:
-      // 4. The mutator executes the mutation, and replicates it. A rejection leads back to step 1.
+      // 4. The mutator executes and replicates it. A retryable rejection leads back to step 1.
       return send_mutation(op);
     case WriteStep::kReplicate:
       // 5. Wait until W owners have stored the mutation (C13). A no-op has nothing to replicate.
@@ -233,8 +234,8 @@ void Writer::retry(OpId op) {
   }
 }
 
-// A mutation that was sent may have been applied, so it keeps its ID and waits for the mutator's
-// reply. Its acknowledgements are then collected again under the new version (C13).
+// Acknowledgements from the old partition version no longer count (C13). A mutation whose reply is
+// outstanding may have been applied, so it keeps its ID and waits. Any other gets a new ID.
 void Writer::adopt_new_owners(OpId op) {
   QuorumState& quorum = quorum_of(op);
   // A removal check (D24) also uses kWritingBack, but precedes the mutation and repeats its read.
@@ -253,8 +254,8 @@ void Writer::adopt_new_owners(OpId op) {
   }
 }
 
-// Returns the owner that will execute the mutation, or 0 if none is available. Only one owner
-// handles idempotency keys (D17).
+// Returns the owner that will execute the mutation, or 0 if none is left to try. Only one owner
+// handles idempotency keys (D17), and it is not tried while it is suspected to have failed.
 NodeNumber Writer::choose_mutator(RequestState& pending) const {
   QuorumState& quorum = *pending.quorum;
   if (quorum.home.is_required()) return quorum.home.choose(quorum.sets, pending.placement, turn);
@@ -266,7 +267,7 @@ NodeNumber Writer::choose_mutator(RequestState& pending) const {
   return turn.peers.is_suspected(node) ? 0 : node;
 }
 
-// Returns false if the mutation must wait, or has failed.
+// Chooses the mutator, unless the partition has too few owners for the quorum until its move ends.
 bool Writer::try_begin_attempt(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
@@ -333,8 +334,9 @@ bool Writer::try_confirm_mutator(OpId op, const MergedResponses& merged) {
   return false;
 }
 
-// No owner accepted the mutation. Retries after a delay, for a limited number of rounds. A Redis
-// command is retried at every tick until its deadline (H3).
+// No owner can take the mutation now. A Redis command is retried at every tick until its deadline
+// (H3). Any other mutation fails if the last error is permanent or the retries are used up, and
+// otherwise tries the owners again after a delay.
 void Writer::wait_for_owner(OpId op) {
   QuorumState& quorum = quorum_of(op);
   if (quorum.home.is_required()) {
@@ -342,6 +344,7 @@ void Writer::wait_for_owner(OpId op) {
     quorum.retry_us = 0;
     return;
   }
+  // Without an error, the owner for idempotency keys is suspected. No other may replace it (D17).
   if (!quorum.write->mutation.request_token.empty() && !quorum.error) {
     return fail(op, rejected(ErrorCode::kUnavailable,
                              "the replica responsible for this idempotency key is unreachable",
@@ -358,6 +361,7 @@ void Writer::wait_for_owner(OpId op) {
 }
 
 void Writer::send_mutation(OpId op) {
+  // The node may have stopped accepting writes since it admitted the request.
   if (turn.service != ServiceLevel::kNormal) {
     return fail(op, rejected(ErrorCode::kNotReady, "the node is joining another cluster",
                              "retry on another node"));
@@ -365,7 +369,7 @@ void Writer::send_mutation(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
   if (!turn.configuration.bucket(quorum.write->mutation.bucket)) return restart_after_flush(op);
-  // Later reads of the key can then reserve its size in advance.
+  // Record the size of a large value, so that later reads of the key can reserve it in advance.
   if (const uint64_t bytes = quorum.write->mutation.value.size();
       bytes > max_unreserved_bytes(turn))
     shared.transfers.response_sizes().record(quorum.read, bytes, max_unreserved_bytes(turn));
@@ -383,7 +387,7 @@ void Writer::send_mutation(OpId op) {
   quorum.write->mutation.op = op;
   quorum.write->mutation.home_role = quorum.home.role();
   quorum.write->mutation.timeout_ms = pending.apply_timeout_ms(turn);
-  // A large write keeps its byte reservation until the other owners acknowledge it, even if W is 1.
+  // Even if W is 1, a large write needs acknowledgements, which release its byte reservation.
   quorum.write->mutation.wants_acks =
       pending.reserved_bytes > max_unreserved_bytes(turn) ||
       !quorum.sets.has_quorum(quorum.sets.bit(quorum.write->mutator), quorum.w);
@@ -416,7 +420,7 @@ void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
   RequestState* pending = shared.requests.find(reply.op);
   if (!pending) return;  // the request has already completed or timed out
   const NodeNumber node = node_or_self(reply.node, turn);
-  if (reply.is_in_progress) {  // a mutation in several steps restarts its timeout
+  if (reply.is_in_progress) {  // a long mutation, such as a large deletion, restarts its timeout
     if (mutates(pending->operation) &&
         node == (pending->quorum ? pending->quorum->mutator() : turn.node))
       pending->deadline_us = turn.env.clock.monotonic_us() + timeout_us(pending->operation, turn);
@@ -428,6 +432,7 @@ void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
     return;
   }
   QuorumState& quorum = *pending->quorum;
+  // Drop a duplicate, or a reply from an owner that is not the mutator.
   if (quorum.stage != Stage::kMutating || node != quorum.write->mutator) return;
   pending->timer.record_event(node == turn.node, turn);
   OpId op = reply.op;
@@ -467,6 +472,7 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
   if (!(can_retry || is_flushed) || is_late) return fail(op, std::move(error));
   quorum.error = std::move(error);
   quorum.stage = Stage::kWaiting;
+  // Redis: a new problem of the owner changes the choice at once. Otherwise wait for the next tick.
   if (quorum.home.is_required()) {
     if (!quorum.home.record_rejection(quorum.sets, quorum.write->mutator, *quorum.error))
       return wait_for_owner(op);
@@ -474,6 +480,7 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
     return write(renew_id(op), WriteStep::kChooseOwner);
   }
   // With `reply.needs_read`, the owner may lack writes that this node has shown to clients (D19).
+  // The first such rejection adds a quorum read to the next attempt.
   if (try_plan_read_first(quorum, reply)) return write(renew_id(op), WriteStep::kChooseOwner);
   if (reply.needs_read) {
     // An attempt on a suspected owner would turn the rejection into an unknown outcome.
@@ -485,7 +492,7 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
   write(renew_id(op), WriteStep::kChooseOwner);
 }
 
-// Handles the reply to a W=1 mutation that was sent directly to the local vnode.
+// Handles the reply to a mutation on the direct path.
 void Writer::handle_local_reply(KeyMutationReply&& reply) {
   const OpId op = reply.op;
   RequestState& pending = state_of(op);
@@ -503,6 +510,7 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
       reply.mutation = {};
       return handle_rejection(std::move(reply));
     }
+    // This mutation is lost to the coordinator, but the client's retry can go to another owner.
     if (reply.error->code == ErrorCode::kNotReady || reply.error->code == ErrorCode::kCorrupt)
       shared.local_replicas.avoid(pending.placement, turn);
     return fail(op, *std::move(reply.error));
@@ -537,7 +545,6 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
 // the absence of an element. W owners must hold that state, and no dot replicates it, so it is
 // pushed to them like the write-back of a read. (If W+R <= N, an entirely empty set or counter has
 // no entry to push. The reply then means only that this owner had nothing to delete.)
-// Returns false if the reply needs no write-back.
 bool Writer::try_write_back_unmodified(OpId op) {
   RequestState* pending = shared.requests.find(op);
   QuorumState* quorum = &*pending->quorum;
@@ -547,6 +554,7 @@ bool Writer::try_write_back_unmodified(OpId op) {
   quorum->push.subkeys = unmodified_subkeys(*pending, turn);
   if (quorum->w <= 1 || quorum->push.subkeys.empty()) return false;
   const OwnerMask mutator = quorum->sets.bit(quorum->write->mutator) & quorum->sets.members;
+  // Only the mutator is known to have that state, and it is no longer an owner.
   if (mutator == 0) {
     fail(op, rejected(ErrorCode::kUnavailable, "the owners of the key are changing", "retry"));
     return true;

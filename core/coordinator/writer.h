@@ -1,31 +1,42 @@
-// Runs mutations. One owner, the mutator, executes a mutation exactly once and replicates the
-// resulting state. W owners of each owner set must store it durably before the client gets its
-// reply (C13). A partition has two owner sets while it moves. A mutation that depends on the key's
-// state may begin with a quorum read, whose result is first pushed (copied) to the mutator (C16).
+// Runs mutations. One owner, the *mutator*, executes a mutation and replicates the result. It
+// succeeds once W owners of each owner set have stored it durably (C13). A moving partition has two
+// owner sets. A mutation that depends on the key's state may begin with a quorum read (C16, D19),
+// after which other owners *push* (send) to the mutator the entries that it lacks.
 //
-// A mutation that an owner rejects was not applied there and never will be, so the next owner is
-// tried. A mutation without a reply may have been applied, so no other owner is tried. It is resent
-// only if it has an idempotency key (`request_token`), and only to the same owner, which detects
-// the duplicate. Redis commands are sent as a *program*, which the placement's *home* executes
-// unless it has failed (home_route.h). A flush (FLUSHDB) replaces their bucket with an empty one.
+// A mutation must be executed at most once. A rejection proves that the attempt had no effect, so
+// another may follow if the cause is specific to that owner, such as a full disk. An attempt
+// without a reply may have been applied, so no other owner is tried. A mutation with an idempotency
+// key (`request_token`) goes only to the owner that detects duplicates (D17), and may be resent.
+//
+// Redis commands are sent as a *program*, normally to the owner that orders them, the placement's
+// *home* (state/home_route.h). A *flush* (FLUSHDB) replaces their bucket with an empty one.
 #pragma once
 
 #include "core/coordinator/component.h"
 
 namespace vordb::coordinator {
 
-// The points at which a mutation continues after a wait. See Writer::write().
-enum class WriteStep { kChooseOwner, kRepairOwner, kExecute, kReplicate, kWriteBack, kReply };
+// The points at which Writer::write() can be entered. In contrast, a Stage (state/request_state.h)
+// names what the request waits for between two steps.
+enum class WriteStep {
+  kChooseOwner,  // begin an attempt: choose the mutator, and start the quorum read, if any
+  kRepairOwner,  // have the entries that the mutator lacks pushed to it
+  kExecute,      // send the mutation to the mutator
+  kReplicate,    // check whether W owners have stored the mutation
+  kWriteBack,    // push to W owners the unchanged entries that the reply depends on
+  kReply         // send the reply
+};
 
 class Writer : Component {
  public:
   explicit Writer(const Component& parent) : Component(parent) {}
 
-  // Checks and starts a mutation. If the local vnode's reply alone completes it, it is sent there
-  // without a QuorumState, and gets one only if that vnode rejects it or the owners change.
+  // Checks and starts a mutation. If it needs nothing but the local vnode, it usually takes the
+  // *direct path*: it is sent there without a QuorumState. The coordinator then keeps no copy, and
+  // can retry only if the vnode returns the mutation with its rejection.
   void start(AdmittedRequest&& request, const Bucket& bucket);
-  // Runs the stages of a mutation from `step` until it must wait. kRepairOwner needs `merged`, the
-  // result of the quorum read.
+  // Runs a mutation from `step` until it must wait or ends. kRepairOwner needs `merged`, the result
+  // of the quorum read.
   void write(OpId op, WriteStep step, const MergedResponses* merged = nullptr);
 
   // ---- events
@@ -36,14 +47,16 @@ class Writer : Component {
   void retry(OpId op);
   // Call when QuorumState::sets has a new partition version (C11).
   void adopt_new_owners(OpId op);
-  // Restarts a mutation in the bucket that has replaced its own. Fails it if there is none.
+  // Restarts a Redis write in the bucket that has replaced its own. Without one, the request fails.
   void restart_after_flush(OpId op);
 
  private:
   NodeNumber choose_mutator(RequestState& pending) const;
+  // These two return true if write() can continue, and false if the request waits or has failed.
   bool try_begin_attempt(OpId op);
   bool try_confirm_mutator(OpId op, const MergedResponses& merged);
   void send_mutation(OpId op);
+  // Here, true means that write() must stop: a write-back has begun, or the request has failed.
   bool try_write_back_unmodified(OpId op);
   void wait_for_owner(OpId op);
   void handle_rejection(KeyMutationReply&& reply);

@@ -83,7 +83,7 @@ void ResponseSizes::record(const KeyRead& read, uint64_t bytes, uint64_t max_sma
   key->second = bytes;
   // Repeated responses for a hot key say nothing about the other keys.
   if (!is_new && !became_large) return;
-  // The bucket's estimate rises at once, and halves with each new key that is smaller.
+  // The bucket's estimate rises at once, but falls by at most half per key, until it is small.
   expected = std::max(bytes, expected / 2 > max_small_bytes ? expected / 2 : 0);
 }
 
@@ -99,18 +99,21 @@ void ConcurrencyLimit::record_latency(uint64_t latency_us, bool is_uncontended, 
 }
 
 void ConcurrencyLimit::adjust(size_t max, size_t demand, uint64_t max_target_us, uint64_t now_us) {
-  if (samples_ == 0) return;
-  demand += samples_;  // a burst may have ended all at once, by timing out
+  if (samples_ == 0) return;  // no evidence for a change in either direction
+  // Finished requests count too, because a burst may have ended all at once, by timing out.
+  demand += samples_;
   network_us_ = std::exchange(network_sum_us_, 0) / samples_;
   const uint64_t latency_us = std::exchange(latency_sum_us_, 0) / std::exchange(samples_, 0);
   const uint64_t target_us =
       network_us_ + std::max(kMinTargetUs, std::min(2 * base_latency_us_, max_target_us));
   const size_t limit = value(max);
-  // Grow by an eighth per tick, or shrink in proportion to the excess latency.
+  // Grow by an eighth, or shrink in proportion to the excess latency. With a demand of at most
+  // kMin, no permitted limit would hold a request back, so the limit stays.
   if (latency_us <= target_us) {
     limit_ = limit + limit / 8 + 1;
   } else if (demand > kMin) {
-    // Expensive requests can overload a node before the limit is reached.
+    // min(limit, demand): expensive requests can overload a node before the limit is reached, and
+    // lowering only the unused part of the limit would have no effect.
     limit_ = std::max<size_t>(kMin, std::min(limit, demand) * target_us / latency_us);
     last_decrease_us_ = now_us;
   }

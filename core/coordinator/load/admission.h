@@ -1,6 +1,6 @@
-// Admission control (I8). A coordinator runs a limited number of requests at once, so that their
-// latency stays below the retry delay and the timeouts however high the load is. Further requests
-// wait here, before any work is spent on them.
+// Admission control (I8). A coordinator runs a limited number of requests at once, so that overload
+// does not raise their latency to the point of retries and timeouts. Further requests wait here,
+// before any work is spent on them. To *shed* a request is to reject it because of overload.
 #pragma once
 
 #include <algorithm>
@@ -21,8 +21,8 @@ namespace vordb::coordinator {
 // A queue per connection, served round-robin, so that one connection cannot starve the others.
 class AdmissionQueue {
  public:
-  // The number of consecutive requests that one connection gets per round. Their responses can then
-  // be sent with one socket write.
+  // The most consecutive requests that one connection gets per round. Their responses can then be
+  // sent with one socket write.
   static constexpr uint32_t kQuantum = 8;
 
   bool empty() const { return size_ == 0; }
@@ -49,16 +49,16 @@ class AdmissionQueue {
   VORDB_FIELDS(AdmissionQueue, queues_, current_connection_, served_count_, size_)
 };
 
-// The number of requests that may be in flight. It shrinks if their latency exceeds a target, and
-// otherwise grows up to max_requests_in_flight. As in TCP Vegas (Brakmo and Peterson, 1995), the
-// target follows the latency at low concurrency. Time on distant links is no sign of overload: it
-// raises the target, and also the maximum, because those requests only wait.
+// The number of requests that may be in flight. It shrinks towards kMin if their latency exceeds a
+// target, and otherwise grows up to a maximum. As in TCP Vegas (Brakmo and Peterson, 1995), the
+// target follows the latency at low concurrency. *Network time*, spent on links to distant
+// replicas, is no sign of overload: it raises both the target and the maximum.
 class ConcurrencyLimit {
  public:
   static constexpr size_t kMin = 32;
   static constexpr uint64_t kMinTargetUs = 100'000;
 
-  // The maximum grows by its base value for each such time on distant links, up to kMaxScale times.
+  // Each kScaleStepUs of mean network time adds `max` to the maximum, up to kMaxScale * `max`.
   static constexpr uint64_t kScaleStepUs = 10'000;
   static constexpr uint64_t kMaxScale = 8;
 
@@ -66,13 +66,14 @@ class ConcurrencyLimit {
   size_t value(size_t max) const {
     return std::min<size_t>(limit_, max * std::min(1 + network_us_ / kScaleStepUs, kMaxScale));
   }
-  // Records the latency of a finished request. It is uncontended if at most kMin other requests
-  // were in flight when it began and when it ended. `network_us` is the part of the latency that is
-  // due to distance.
+  // Records the latency of a finished request, of which `network_us` is network time. It is
+  // uncontended if at most kMin others counted against the limit when it began and when it ended.
   void record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us,
                       uint64_t network_us = 0);
   // Recomputes the limit, and must be called on every tick. `demand` is the number of requests in
-  // flight or waiting for admission. `max_target_us` caps the target latency.
+  // flight or waiting for admission. The target is twice the uncontended latency, first lowered to
+  // `max_target_us`, then raised to kMinTargetUs, plus network time. It can therefore exceed
+  // `max_target_us`.
   void adjust(size_t max, size_t demand, uint64_t max_target_us, uint64_t now_us);
 
  private:
@@ -121,7 +122,7 @@ class ByteBudget {
   VORDB_FIELDS(ByteBudget, queue_, reserved_, limit_)
 };
 
-// The messages of two errors that reject a request without any effect.
+// The messages of two rejections: for overload, and for a mutation that would miss writes (D19).
 inline constexpr char kOverloadedMessage[] = "the node is overloaded";
 inline constexpr char kUnreachableWritesMessage[] =
     "no reachable replica has all writes that were read or written through this node";
@@ -129,9 +130,9 @@ inline constexpr char kUnreachableWritesMessage[] =
 // Sheds requests for very large values while the cluster is too slow to transfer them. ByteBudget
 // cannot do this, because it always lets each shard run one transfer of any size.
 //
-// After a slow transfer, the shard rejects transfers of a similar or larger size for a random time.
-// The upper bound of that time doubles with each slow transfer and halves with each fast one, as in
-// the binary exponential backoff of Ethernet (Metcalfe and Boggs, 1976).
+// After a slow transfer, the shard rejects those of at least a quarter of its size for a random
+// time. Within limits, the bound on that time doubles with each slow transfer and halves with each
+// fast one, as in the binary exponential backoff of Ethernet (Metcalfe and Boggs, 1976).
 class TransferBackoff {
  public:
   static constexpr uint64_t kMaxDelayUs = 30'000'000;
@@ -158,19 +159,18 @@ class TransferBackoff {
 
 // Predicts the response size of a read, so that the coordinator can reserve it in the ByteBudget in
 // advance. Asking a replica for the size is expensive, because the replica has to read the value.
-// The estimate is the size of the key's previous response or, for an unknown key, of the largest
-// recent responses in its bucket. Pages of a set are tracked separately for each range of page
-// sizes.
+// The estimate is the key's last recorded size or, for an unknown key, a decaying maximum of those
+// in its bucket. Pages of a set are tracked separately for each range of page sizes.
 class ResponseSizes {
  public:
-  // Returns the expected size in bytes, or 0 if the response is expected to be small. Returns
-  // `initial` before the first response in the bucket.
+  // Returns the expected size in bytes, or 0 if the response is expected to be small or the read
+  // names its entries. Returns `initial` if the bucket has no record for this kind of read.
   uint64_t estimate(const KeyRead& read, uint64_t initial) const;
   // Records the size of a response. Sizes up to `max_small_bytes` count as small.
   void record(const KeyRead& read, uint64_t bytes, uint64_t max_small_bytes);
 
  private:
-  static constexpr size_t kMaxEntries = 16384;
+  static constexpr size_t kMaxEntries = 16384;  // per map; a full one is cleared to bound memory
 
   // A bucket ID or key hash, and a size class: 0 for a whole key, or else 1 plus the number of bits
   // of the page length.
@@ -182,8 +182,9 @@ class ResponseSizes {
   VORDB_FIELDS(ResponseSizes, buckets_, keys_)
 };
 
-// Limits retries that make a replica read and send data to a fraction of the requests, so that they
-// cannot amplify an overload. See "Handling Overload" in Site Reliability Engineering (2016).
+// Limits retries that make a replica read and send data, so that they cannot amplify an overload.
+// Each kRequestsPerRetry requests earn one, refill() adds more, and up to kBurst can be saved. See
+// "Handling Overload" in Site Reliability Engineering (2016).
 class RetryBudget {
  public:
   static constexpr uint64_t kRequestsPerRetry = 10;

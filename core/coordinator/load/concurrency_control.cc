@@ -9,7 +9,7 @@ namespace vordb::coordinator {
 
 namespace {
 
-// Longer than the gaps between the batches of responses that an overloaded replica sends.
+// A replica that is silent for this long is unresponsive. Overload causes only shorter gaps.
 constexpr uint64_t kSilentReplicaUs = 1'000'000;
 
 }  // namespace
@@ -29,7 +29,8 @@ std::vector<ClientRequest> ConcurrencyControl::tick(size_t in_flight, const Turn
   const NodeOptions& options = turn.options;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   retry_budget_.refill(turn.env.knobs.coordinator.retries_per_tick);
-  // The target latency stays well below the timeouts, however distant the replicas are.
+  // Keeps a high uncontended latency from raising the target to the timeouts. The target's floor
+  // and the time on distant links are applied afterwards, and may exceed this value.
   const uint64_t max_target_us =
       std::min(options.read_quorum_timeout_ms, options.write_quorum_timeout_ms) * 1000 / 3;
   stats_.limit.adjust(options.max_requests_in_flight, in_flight - exempt_count_ + queue_.size(),
@@ -45,6 +46,7 @@ std::vector<ClientRequest> ConcurrencyControl::tick(size_t in_flight, const Turn
 void ConcurrencyControl::record_completion(const RequestState& pending, bool has_failed,
                                            size_t in_flight, const Turn& turn) {
   if (pending.is_exempt) --exempt_count_;
+  // The latency of an exempt request, a listing or a bucket operation does not reflect the load.
   if (pending.is_exempt || !row_of(pending.operation).is_key_op) return;
   const uint64_t now_us = turn.env.clock.monotonic_us();
   // Skip failures other than a timeout that waited for a responsive replica.

@@ -1,9 +1,9 @@
 // Limits the number of requests and retries in flight (I8), and tells an overloaded replica from a
 // failed one (I10). It combines the queue, the limit and the retry budget of admission.h.
 //
-// `in_flight` is always the number of requests that have started and not finished. Some of them are
-// exempt from the limit, because they only wait: for a failed replica, or for room in the
-// ByteBudget, which limits the large values in flight.
+// `in_flight` is always the size of the coordinator's table of operations. Some of them are exempt
+// from the limit for the rest of their run, because they have had to wait: for a failed replica, or
+// for room in the ByteBudget, which limits the large values in flight.
 // I8 and I10 are invariants in docs/internals/replication.md.
 #pragma once
 
@@ -34,7 +34,8 @@ class ConcurrencyControl {
     return in_flight <= ConcurrencyLimit::kMin + exempt_count_;
   }
   const AdmissionQueue& queue() const { return queue_; }
-  // A full queue still takes one request per connection, so that a flood cannot lock others out.
+  // Whether a request of `connection` must be rejected instead of queued. A full queue still takes
+  // one request per connection, so that a flood cannot lock others out.
   bool is_queue_full(uint64_t connection) const {
     return queue_.size() >= kMaxQueueFactor * limit_ && queue_.has_requests(connection);
   }
@@ -44,9 +45,10 @@ class ConcurrencyControl {
   bool is_saturated(size_t other_waiters) const {
     return queue_.size() + other_waiters >= kSaturatedQueueFactor * limit_;
   }
-  // Counts a request that is rejected because of overload, and returns its error.
+  // Does not itself shed (reject) anything: it counts one rejection for overload, and returns the
+  // error for the caller to send.
   ClientError shed();
-  // Adjusts the limit, and returns the queued requests that have waited too long.
+  // Adjusts the limit. Removes and returns the queued requests that have waited too long.
   std::vector<ClientRequest> tick(size_t in_flight, const Turn& turn);
 
   // ---- requests in flight
@@ -57,7 +59,7 @@ class ConcurrencyControl {
   // Gives the slot of a request that waits for the ByteBudget to a small request, unless
   // max_requests_in_flight requests are exempt already.
   void exempt_transfer(RequestState& pending, const Turn& turn);
-  // Frees the slots of the requests that wait only for unresponsive replicas (I10).
+  // Exempts the requests that are older than kSlowRequestUs and await no responsive replica (I10).
   void exempt_stuck_requests(OpTable<RequestState>& requests, const Turn& turn);
   size_t exempt_count() const { return exempt_count_; }
   // Returns false if the retry budget is exhausted, so that the retry must wait.
@@ -68,11 +70,11 @@ class ConcurrencyControl {
   void record_response(NodeNumber from, const Turn& turn) {
     if (from != 0) stats_.last_response_us[from] = turn.env.clock.monotonic_us();
   }
-  // Whether requests have had to queue within the last write timeout.
+  // Whether a tick has found requests in the queue within the last write timeout.
   bool is_overloaded(const Turn& turn) const {
     return turn.env.clock.monotonic_us() < stats_.overloaded_until_us;
   }
-  // Whether the request waits for at least one healthy replica that has responded recently.
+  // Whether the request may be waiting for at least one replica that is_responsive().
   bool awaits_responsive_replica(const QuorumState& quorum, const Turn& turn) const;
   // Whether the missing responses are probably late rather than lost, so that a retry would only
   // add load.
@@ -100,6 +102,7 @@ class ConcurrencyControl {
                  deferred_retries)
   };
 
+  // Whether the node is healthy and has responded recently. This node is, unless its disk stalls.
   bool is_responsive(NodeNumber node, const Turn& turn) const;
 
   AdmissionQueue queue_;

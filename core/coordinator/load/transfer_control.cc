@@ -8,8 +8,9 @@ namespace vordb::coordinator {
 
 namespace {
 
-// Whether no second transfer of this size fits into the shard's budget. The budget cannot reduce
-// the concurrency of such transfers any further, so they are subject to TransferBackoff.
+// Whether no second transfer of this size fits into the shard's budget. Smaller ones may still run
+// beside it. The budget cannot reduce the concurrency of such transfers any further, so their
+// durations drive TransferBackoff.
 bool is_exclusive_transfer(const RequestState& pending, const Turn& turn) {
   return pending.transfer_bytes > shard_byte_budget(turn) / 2;
 }
@@ -107,7 +108,8 @@ uint64_t transfer_delay_us(const RequestState& pending, const Turn& turn) {
          budget;
 }
 
-// Unless the replicas are suspected, their silence may be due to the transfer itself.
+// Unless the replicas are suspected, their silence may be due to the transfer itself. It therefore
+// gets extra time, and an exclusive transfer, which may take very long, is never taken as blocked.
 bool is_transfer_blocked(const RequestState& pending, const ConcurrencyControl& concurrency,
                          const Turn& turn) {
   const QuorumState& quorum = *pending.quorum;

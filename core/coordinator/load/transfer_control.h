@@ -32,8 +32,8 @@ class TransferControl {
   // Ends the reservation of a request that continues.
   void release(RequestState& pending) { budget_.release(std::exchange(pending.reserved_bytes, 0)); }
 
-  // Ends a transfer. A read keeps its reservation until release_completed_reads(), and a write
-  // until the remaining replicas have acknowledged it or tick() finds it overdue.
+  // Ends a transfer. A read keeps its reservation until release_completed_reads(), and an applied
+  // write until the remaining healthy replicas have acknowledged it or tick() finds it overdue.
   void record_completion(OpId op, const RequestState& pending, const Turn& turn);
   // Records that node `from` has stored a write. With 0, it only checks whether the wait is over.
   void record_ack(OpId op, NodeNumber from, const Turn& turn);
@@ -46,7 +46,7 @@ class TransferControl {
   ResponseSizes& response_sizes() { return response_sizes_; }
 
  private:
-  // A large write that has been acknowledged to the client, but not yet by all replicas.
+  // A large write whose client has its reply, but that not all replicas have acknowledged.
   struct Replication {
     uint64_t bytes = 0;  // still reserved
     uint64_t deadline_us = 0;
@@ -67,10 +67,10 @@ class TransferControl {
 };
 
 // Returns the time by which a transfer's retries are delayed, because an early one would duplicate
-// it: half of the timeout for a transfer of the node's whole byte budget.
+// it. The time grows with the size, up to half of the timeout for the node's whole byte budget.
 uint64_t transfer_delay_us(const RequestState& pending, const Turn& turn);
 
-// Whether a transfer waits only for unresponsive replicas, and must not hold up the others (I10).
+// Whether a transfer waits for no responsive replica, and should give up its reservation (I10).
 bool is_transfer_blocked(const RequestState& pending, const ConcurrencyControl& concurrency,
                          const Turn& turn);
 

@@ -1,7 +1,7 @@
-// Chooses the owner that executes a Redis request (H3, H4). That is the placement's *home*, unless
-// it has failed. The home is the owner that the configuration names to execute all Redis commands
-// of the placement, which puts them in one order. After its failure, all coordinators prefer the
-// same other owner, so that commands usually stay in one order.
+// Chooses the *executor*, the owner that executes a Redis request (H3, H4). That is normally the
+// placement's *home*, which the configuration names so that its commands run in one order. If the
+// home is unavailable, faulty or stale (it lacks writes), coordinators prefer the same other owner,
+// so that commands usually stay in one order.
 #pragma once
 
 #include "core/api/home.h"
@@ -20,17 +20,18 @@ class HomeRoute {
   }
 
   bool is_required() const { return role_ != HomeRole::kNone; }
-  // The result of the last choose().
+  // The result of the last choose(). The role is kHome, kFallback for another owner, or kLastResort
+  // for one that has reported being stale.
   NodeNumber executor() const { return executor_; }
   HomeRole role() const { return role_; }
 
   // Chooses and returns the executor. Returns 0 if no owner is left, and the next call then starts
-  // over. Also returns 0 if the home is unavailable while this node is reconnecting after a pause.
+  // over. Also returns 0 if the home is unavailable just after this process was paused (suspended).
   NodeNumber choose(const OwnerSets& sets, PlacementId placement, const Turn& turn);
-  // Records that `node` has rejected the request. Returns true if another owner should be tried
-  // now, and false if the same one should be tried again at the next tick.
+  // Records that `node` has rejected the request. Returns true if that reveals a new problem of the
+  // owner, so that the caller should choose again now, and false if it should wait for a tick.
   bool record_rejection(const OwnerSets& sets, NodeNumber node, const ClientError& error);
-  // Gives up on an executor that has not served a read in time, unless it is the only choice. At
+  // Gives up on an executor that has not served a read in time, if another owner is available. At
   // most one executor is abandoned until reset().
   void abandon_executor(const OwnerSets& sets, const Turn& turn);
   // Whether every owner has reported a failure, so that waiting is pointless.
@@ -43,8 +44,8 @@ class HomeRoute {
  private:
   HomeRole role_ = HomeRole::kNone;
   NodeNumber executor_ = 0;
-  OwnerMask failed_ = 0;  // the owners that have reported ReplicaProblem::kFailed
-  OwnerMask stale_ = 0;   // those that have reported ReplicaProblem::kStale
+  OwnerMask failed_ = 0;  // the owners that have reported a faulty disk or clock
+  OwnerMask stale_ = 0;   // those that have reported that they lack writes
   OwnerMask late_ = 0;    // the one that was abandoned
   VORDB_FIELDS(HomeRoute, role_, executor_, failed_, stale_, late_)
 };

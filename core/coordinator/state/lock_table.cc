@@ -119,7 +119,6 @@ bool LockTable::acquire(AdmittedRequest& request) {
   return enqueue(request);
 }
 
-// Takes the locks that are free and queues the request for the others. Always returns false.
 bool LockTable::enqueue(AdmittedRequest& request) {
   std::array<LockRequest::Item, 2>& request_items = request.locks.items;
   for (LockRequest::Item& item : request_items) {
@@ -145,6 +144,7 @@ void LockTable::release(const LockRequest& locks, std::vector<AdmittedRequest>& 
     VORDB_ASSERT(at != locks_.end() && at->second.holder_counts[index_of(item.mode)] != 0,
                  "a request must hold its locks until its only reply");
     Lock& lock = at->second;
+    // While another holder has the same mode, the same waiters stay blocked.
     if (--lock.holder_counts[index_of(item.mode)] != 0) continue;
     if (!lock.waiters.empty()) grant(lock, ready);
     if (lock.waiters.empty() && granted_modes(lock) == 0) locks_.erase(at);

@@ -1,6 +1,6 @@
 // A lock table that makes the pipelined requests of one connection take effect in order. A request
-// takes up to two locks on arrival. It waits for every earlier request that it conflicts with,
-// including those that are still waiting. No request waits for a later one, so there is no
+// takes up to two locks once it is admitted. It waits for every earlier request that it conflicts
+// with, including those that are still waiting. No request waits for a later one, so there is no
 // deadlock.
 //
 // A lock is identified by a hash of connection, bucket and key. A hash collision causes unnecessary
@@ -29,13 +29,13 @@ enum class LockMode : uint8_t {
   // applies them in arrival order.
   kMutationInOrder,
   // The lock on a bucket. The first two modes are intention locks, held with the lock on a key.
-  kIntentRead = 4,
-  kIntentWrite,
+  kIntentRead = 4,   // reads a key of the bucket
+  kIntentWrite,      // mutates a key of the bucket
   kListing,          // lists the bucket's keys; conflicts with kIntentWrite
-  kBucketExclusive,  // exclusive: creates, deletes, flushes or describes the bucket
+  kBucketExclusive,  // conflicts with all: creates, deletes, flushes or describes the bucket
   // The lock on the list of all buckets. Each of these modes conflicts only with the other.
-  kBucketTableChange = 8,
-  kBucketTableList,
+  kBucketTableChange = 8,  // creates, deletes or flushes a bucket
+  kBucketTableList,        // lists the buckets
 };
 
 // The locks of one request. Lock ID 0 marks an unused item.
@@ -100,8 +100,10 @@ class LockTable {
 
   static uint8_t granted_modes(const Lock& lock);
   static bool can_acquire(const Lock& lock, LockMode mode);
-  // Returns false if the request must wait for holders or earlier waiters.
+  // Takes one lock and returns true, or returns false if a holder or earlier waiter conflicts.
   bool try_acquire(const LockRequest::Item& item);
+  // Takes the locks that are free, and queues the request for the others. The result is not a
+  // status: it is always false ("must wait"), for acquire() to return.
   bool enqueue(AdmittedRequest& request);
   void grant(Lock& lock, std::vector<AdmittedRequest>& ready);
 

@@ -80,9 +80,8 @@ struct EntryVersions {
     return std::make_shared<const Entry>(std::move(result));
   }
 
-  // Whether owner `i` has seen every dot that the merge removed. Registers and counters keep only
-  // their highest dot, so this matters only for elements, expiration (meta) entries and Redis
-  // members.
+  // Whether owner `i` has seen every dot that the merge removed. Always true for the kinds that
+  // keep only their highest dot, such as registers and counters, where that dot outranks the rest.
   bool has_seen_removed(size_t i, const Entry& result) const {
     if (!crdt::keeps_all_dots(kind)) return true;
     for (const SharedEntry& other : entries) {
@@ -135,7 +134,7 @@ MergedResponses merge_responses(std::span<const OwnerResponse> responses,
   auto state = std::make_shared<KeyState>();
   for (std::string& subkey : all_subkeys(responses, requested_subkeys, end)) {
     EntryVersions versions{EntryKind::kRegister, responses, {}};
-    if (!crdt::parse_kind(subkey, &versions.kind)) continue;
+    if (!crdt::parse_kind(subkey, &versions.kind)) continue;  // malformed: no merge rule applies
     for (const OwnerResponse& response : responses)
       versions.entries.push_back(find(response, subkey));
     SharedEntry result = versions.merged();

@@ -5,10 +5,10 @@
 // replica is up to date for an entry if both of these are true:
 // - Its copy has the same live writes as the merged entry and, for a counter, the same resets.
 // - It has seen every write that the merge discarded as removed or overwritten. Otherwise a later
-//   read could resurrect that write. Registers and counters do not need this check.
+//   read could resurrect that write. Registers and counters keep only the latest, and skip this.
 //
-// A read with W + R > N replies only when W replicas are up to date for every entry. Any later read
-// quorum includes one of them, and therefore cannot return an older value (C15).
+// A strict read (W + R > N) replies only when each entry is up to date on W replicas. Any later
+// read quorum includes one of them, and therefore cannot return an older value (C15).
 // Rules such as C15 are in docs/internals/membership.md, and those such as D6 in replication.md.
 #pragma once
 
@@ -27,7 +27,7 @@ namespace vordb::coordinator {
 // One replica's response to the read.
 struct OwnerResponse {
   OwnerMask owner = 0;                    // the bit of the replica that responded
-  std::shared_ptr<const KeyState> state;  // its durable entries; null if it has none
+  std::shared_ptr<const KeyState> state;  // its entries; null counts as none
   // For each writer, the sequence number up to which the replica has applied all writes. A write in
   // this range that is missing from its entry was removed or overwritten (D6).
   crdt::VersionVector base;
@@ -44,19 +44,20 @@ struct MergedResponses {
   struct EntryHolders {
     std::string subkey;     // identifies the entry within the key
     OwnerMask holders = 0;  // the replicas that are up to date for the entry
-    // The replicas that have a write which the merge has removed without a replacement (D24).
+    // The replicas with a write that the merge has removed or altered without a newer one. Either
+    // that is a real removal, or a disk has lost data (D24).
     OwnerMask contestants = 0;
   };
-  // One item for each entry that was requested or that a replica returned, sorted by subkey.
+  // One item for each entry that was requested or returned within the page, sorted by subkey.
   std::vector<EntryHolders> entries;
 };
 
 // Merges `responses`. `requested_subkeys` lists the entries that the read named, in sorted order.
 //
-// An absent entry is ambiguous: the replica may have seen its removal, or missed its creation. By
-// default, both count as up to date. With `compare_clocks_if_absent`, a replica is up to date for
-// an absent requested entry only if it has seen every write that the others have. This causes more
-// write-backs, and is used for set_contains with W + R > N.
+// If no response has a requested entry, each replica may have seen its removal, or missed its
+// creation. By default, both count as up to date. With `compare_clocks_if_absent`, a replica is up
+// to date for an absent requested entry only if it has seen every write that the others have. A
+// strict set_contains accepts the extra write-backs, so that a removed element cannot reappear.
 MergedResponses merge_responses(std::span<const OwnerResponse> responses,
                                 std::span<const std::string> requested_subkeys,
                                 bool compare_clocks_if_absent);

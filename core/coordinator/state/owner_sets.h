@@ -3,9 +3,9 @@
 // (data center). While the partition moves to other nodes, there are two owner sets, the current
 // and the next, and a request needs a quorum in both.
 //
-// A node that was removed from the cluster stays in the sets, so that the quorum size does not
-// shrink, but its responses never count. A node that returns with another disk gets a new node
-// number, so acknowledgements from its old disk do not count either.
+// A node that was removed from the cluster stays in the sets until a move replaces it, but its
+// responses never count. A node that returns with another disk gets a new node number, so
+// acknowledgements from its old disk do not count either.
 #pragma once
 
 #include <cstdint>
@@ -28,6 +28,7 @@ struct OwnerSets {
   OwnerMask next_owners = 0;  // the next owner set; 0: the placement is not moving
   OwnerMask members = 0;      // the nodes that have not been removed from the cluster
 
+  // The sets are empty if the configuration has no such partition.
   static OwnerSets of(const Configuration& configuration, PlacementId placement, SiteId site);
 
   // Returns the node's bit, or 0 if it is in neither set.

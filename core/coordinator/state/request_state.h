@@ -1,5 +1,5 @@
-// The coordinator's per-request state. Most requests take one round trip to a replica on this node
-// and need only a RequestState. Requests that involve other replicas also have a QuorumState.
+// The coordinator's per-request state. Each request in flight has a RequestState. One for a key
+// also has a QuorumState, except for a mutation that was sent directly to the local vnode.
 //
 // An owner is a node that stores a replica of the key. A key is stored as entries, such as one per
 // set element, each identified by a subkey. To push entries is to send them from one owner to
@@ -31,7 +31,8 @@
 
 namespace vordb::coordinator {
 
-// The stages of a request. Nothing is applied before kMutating.
+// What a request waits for. The values are not in order of time. Nothing is applied until a
+// mutation is sent, in kMutating.
 enum class Stage : uint8_t {
   kReadingOne,      // trying one owner at a time until one responds
   kReadingQuorum,   // waiting for the responses of a read quorum
@@ -39,11 +40,13 @@ enum class Stage : uint8_t {
   kWaiting,         // waiting to retry, for the ByteBudget, or for a partition move to end
   kMutating,        // the mutation was sent to one owner; waiting for its reply
   kCollecting,      // the mutation was applied; waiting until W owners have stored it
-  kWritingBack,     // waiting until W owners have stored the state that the reply reports
+  // Waiting until W owners have stored the state that the reply reports. Despite its name, it is
+  // also the stage of a RemovalCheck, during which no reply exists and no mutation has been sent.
+  kWritingBack,
 };
 
 // Determines whether a write that only some responses have was removed, or lost by a disk (D24).
-// The owners without the write push the entry, and the others accept or reject the removal.
+// The state without the write is pushed to the other owners, which accept or reject the removal.
 struct RemovalCheck {
   OwnerMask contestants = 0;         // the responders that have the write
   std::vector<OwnerMask> rejectors;  // by sender's index: the owners that rejected its push
@@ -55,13 +58,14 @@ struct RemovalCheck {
 struct ReadResponses {
   bool wants_all_replicas = false;     // whether the read waits for every reachable owner
   uint64_t all_replicas_until_us = 0;  // the monotonic time at which that wait ends
-  // The writes that the client has already seen, which the result must include. May be null.
+  // The writes that the result must include: those that the client or, for a mutation, its node has
+  // seen (D19). May be null.
   std::shared_ptr<const CausalToken> causal_context;
   OwnerMask responders = 0;  // the owners that have an item in `responses`
   std::vector<OwnerResponse> responses;
   CausalToken merged_token;         // union of the responses' causal contexts
   Box<RemovalCheck> removal_check;  // set once the responses have disagreed on a removal
-  OwnerMask outvoted_owners = 0;    // owners whose copy of the key a majority has found corrupt
+  OwnerMask outvoted_owners = 0;    // owners whose copy of the key a RemovalCheck has found corrupt
 
   bool is_checking_removal() const { return removal_check && removal_check->holders == 0; }
   VORDB_FIELDS(ReadResponses, wants_all_replicas, all_replicas_until_us, causal_context, responders,
@@ -72,7 +76,7 @@ struct ReadResponses {
 struct PushProgress {
   std::vector<std::string> subkeys;  // the entries to push
   OwnerMask senders = 0;             // the owners that push their copies of these entries
-  OwnerMask entry_holders = 0;       // the owners that need no push, because they are up to date
+  OwnerMask entry_holders = 0;       // the owners that were up to date before the push
   // For each owner in `sets.nodes`, the senders whose pushes it has acknowledged. An owner is up to
   // date once it has acknowledged all senders.
   std::vector<OwnerMask> acked_senders;
@@ -81,23 +85,24 @@ struct PushProgress {
 
 // The state that only a client's read has (reader.h). All false for a mutation.
 struct ReadState {
-  bool is_strict = false;               // whether W + R > N
+  bool is_strict = false;               // whether W owners must hold the result (C15)
   bool is_checking_set_exists = false;  // whether it is checking that a set exists (probe_set())
-  bool has_repeated_read = false;       // after a removal check
+  bool has_repeated_read = false;       // whether a removal check has caused its one extra read
   VORDB_FIELDS(ReadState, is_strict, is_checking_set_exists, has_repeated_read)
 };
 
 // The state that only a mutation has (writer.h).
 struct WriteState {
   KeyMutation mutation;
-  bool needs_read = false;         // whether a quorum read precedes the mutation (C16, D19)
+  // Whether each attempt begins with a quorum read (C16, D19). It stays true after that read.
+  bool needs_read = false;
   NodeNumber mutator = 0;          // the owner that executes the mutation
   crdt::Dot dot;                   // the unique ID that `mutator` gave to it; zero for a no-op
   OwnerMask mutation_holders = 0;  // the owners that have stored it
   bool was_resent = false;         // if true, a rejection does not prove that nothing was applied
   bool ignore_acks = false;        // true if the owners changed after the mutation was sent
-  // The entries to write back if the mutation turns out to be a no-op. For the deletion of a
-  // set or counter, these are all entries that the quorum read returned.
+  // For the deletion of a set or counter: the entries to write back if it turns out to be a no-op.
+  // These are all entries that the quorum read returned.
   std::vector<std::string> write_back_if_no_op;
   // The subset of `write_back_if_no_op` to write back even if the mutation has an effect,
   // because replicating the mutation might not remove these entries from the other owners. Either
@@ -114,12 +119,12 @@ struct QuorumState {
   Stage stage = Stage::kReadingOne;
   OwnerSets sets;                    // the owners for the current attempt
   uint8_t responses_needed = 1;      // read responses required per owner set
-  uint8_t w = 1;                     // the write quorum W, required in each owner set
-  HomeRoute home;                    // for a Redis request: the owner that must execute it
+  uint8_t w = 1;                     // owners to await per set for a write or write-back; 0: none
+  HomeRoute home;                    // for a Redis request: the choice of the executing owner
   OwnerMask tried_owners = 0;        // owners to skip, because they were already tried or failed
-  std::optional<ClientError> error;  // the last error from an owner
+  std::optional<ClientError> error;  // the last error, to report if the request gives up
   uint64_t retry_us = UINT64_MAX;    // the monotonic time at which the current stage is retried
-  uint8_t retry_round = 0;           // the number of retries so far, for exponential backoff
+  uint8_t retry_round = 0;           // for exponential backoff; some stages restart it at 0
 
   ReadState client_read;
   Box<WriteState> write;  // null for a read
@@ -151,7 +156,8 @@ struct QuorumState {
     reads.merged_token = CausalToken{read.placement, {}, {}};
   }
 
-  // The owners from which the current stage expects a response.
+  // The owners that the current stage may be waiting for. This includes owners that it has not
+  // queried and, in kWritingBack, those that have acknowledged the push.
   OwnerMask awaited_replicas() const {
     switch (stage) {
       case Stage::kWaiting:
@@ -214,7 +220,7 @@ struct ListingPart {
   std::vector<NodeNumber> responders;
   std::vector<NodeNumber> failed_nodes;
   uint8_t attempts = 0;     // the number of times that the query was sent
-  uint64_t clock_hash = 0;  // that of the latest response
+  uint64_t clock_hash = 0;  // the hash of the vnode clock in the latest response
   // Whether only the local replica lists its keys. The others merely report their clocks.
   bool scans_only_locally = false;
   VORDB_FIELDS(ListingPart, listing, after, limit, tried_owners, home, retry_us, is_done, keys,
@@ -244,17 +250,17 @@ struct RequestState {
   BucketType type = BucketType::kLww;
   PlacementId placement;        // the key's partition and replication factor
   bool is_uncontended = false;  // whether few requests were in flight when this one began
-  // Whether the request is left out of the concurrency limit, because it waits for the ByteBudget
-  // or for unresponsive replicas.
+  // Whether the request is left out of the concurrency limit, because it has had to wait for the
+  // ByteBudget or for unresponsive replicas. It stays exempt until it ends.
   bool is_exempt = false;
   bool awaits_bytes = false;       // whether it is queued in the ByteBudget
   uint64_t reserved_bytes = 0;     // currently reserved in the ByteBudget
   uint64_t transfer_bytes = 0;     // the size of the reservation, even after its early release
   uint64_t transfer_start_us = 0;  // when the reservation was granted
   uint64_t deadline_us = 0;
-  uint64_t now_ms = 0;             // reads: the time at which expiry is evaluated
+  uint64_t now_ms = 0;             // reads: the time at which expiry is evaluated; 0: no expiry
   uint64_t partition_version = 0;  // the version of the owner sets that the request was sent with
-  BucketId quorum_bucket = 0;      // the bucket whose quorum applies; 0: the request has its own
+  BucketId quorum_bucket = 0;      // the bucket that raise_quorums() follows; 0: none
   std::string database;            // the bucket's name, for a Redis write, to find it after a flush
   RequestTimer timer;
   Box<QuorumState> quorum;

@@ -66,7 +66,7 @@ OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn) {
   const OwnerSets& sets = quorum.sets;
   const OwnerMask suspected = suspected_replicas(sets, turn);
   OwnerMask preferred = sets.members & ~suspected;
-  // Drop the replica with the highest penalty for as long as the rest form a quorum.
+  // Drop the replica with the highest penalty above 0 for as long as the rest form a quorum.
   for (;;) {
     OwnerMask worst = 0;
     int worst_penalty = 0;
@@ -90,11 +90,12 @@ OwnerQuorums owner_quorums(const Bucket& bucket, uint32_t r) {
   const uint8_t read = r == 0 ? bucket.config.read_quorum : uint8_t(r);
   if (is_strict(bucket) && read >= bucket.config.read_quorum)
     return {read, bucket.config.write_quorum};
+  // The executing owner's own replica suffices for a non-strict R of 1, so it obtains no quorum.
   return {.read = read > 1 ? read : uint8_t{0}};
 }
 
 uint64_t network_time_us(const QuorumState& quorum, const Turn& turn) {
-  if (turn.peers.site_round_trip_us == 0) return 0;
+  if (turn.peers.site_round_trip_us == 0) return 0;  // no member of this site is distant
   const auto time_us = [&](NodeNumber node) { return round_trip_us(turn.peers.round_trips, node); };
   absl::InlinedVector<uint64_t, 6> times_us = {0};  // element k is the time for k responses
   for (const NodeNumber node : quorum.sets.nodes) {

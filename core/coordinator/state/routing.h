@@ -1,7 +1,8 @@
-// Finds the owners of a key, and chooses among them by their health. A placement is a partition at
-// one replication factor. While it moves, it has next owners too, and needs a quorum among both the
-// current and the next ones. Redis commands are sent as a *program* to one owner, normally the
-// placement's *home* (home_route.h). A *site* is a data center, and quorums count within one.
+// Finds the placement of a key, and chooses among its owners by their health. A placement is a
+// partition at one replication factor. While it moves, it has next owners too, and needs a quorum
+// among both. Redis commands are sent as a *program* to one owner, normally the placement's *home*
+// (home_route.h). A *site* is a data center, and quorums count within one. A member is *distant* if
+// its round trip is much longer than on a local network. Any other round trip counts as 0.
 #pragma once
 
 #include <cstdint>
@@ -30,7 +31,7 @@ inline bool needs_home(const ClientRequest& request) {
 }
 
 // Returns the quorums that the executing owner obtains for a program or listing in `bucket` (H7).
-// They are 0 for the types that run no programs. `r` is that of the request, or 0.
+// A quorum of 0 means none, as for types without programs. `r` is that of the request, or 0.
 OwnerQuorums owner_quorums(const Bucket& bucket, uint32_t r);
 
 // Returns the placement of a key, where `key_hash` is its ring_hash().
@@ -56,32 +57,32 @@ inline bool is_strict(const Bucket& bucket) {
                          bucket.config.replication_n);
 }
 
-// Returns the owners that the failure detector considers unreachable.
+// Returns the owners that the failure detector suspects: they are not expected to respond.
 OwnerMask suspected_replicas(const OwnerSets& sets, const Turn& turn);
 
 // Returns the best replica that is in `candidates` and not in `excluded`, or 0 if there is none.
 // The order of preference is this node, healthy nodes, partly connected nodes, slow nodes, and
-// nodes that are suspected to have failed (C34). With `self_last`, this node ranks with the
-// suspected ones. Ties go to this node's zone, then to the shortest round trip, and then to the
-// node that comes first in `sets`.
+// suspected or offline nodes (C34), which are thus returned if no other is left. With `self_last`,
+// this node ranks with those. Ties go to this node's zone, then to the least distant node, and then
+// to the node that comes first in `sets`.
 NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask excluded,
                           bool self_last, const Turn& turn);
 
-// Returns the replicas to query first for a read quorum. Slow and partly connected ones (which
-// cannot reach another replica) are omitted if the others suffice, because a replica that responds
-// may have to repair other replicas.
+// Returns the replicas to query first for a read quorum. Offline, slow and partly connected ones
+// (which cannot reach another replica) are omitted if the others suffice, because a responder may
+// have to repair other replicas. Suspected ones are always included, but are not relied on.
 OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn);
 
-// Returns the time that the request must spend on distant links, however low the load is.
+// Estimates the time that the request spends on links to distant owners, however low the load is.
 uint64_t network_time_us(const QuorumState& quorum, const Turn& turn);
 
-// Tracks the placements whose local vnode has recently rejected a request. Other replicas are
-// preferred for them.
+// Tracks the placements whose local vnode has recently failed a mutation because it was not ready
+// or corrupt. Other replicas are preferred for them.
 class LocalReplicas {
  public:
-  // Avoids the local vnode for `avoid_local_us`.
+  // Avoids the local vnode for the time in the knob `avoid_local_us`.
   void avoid(PlacementId placement, const Turn& turn);
-  // Also true for every placement while the local disk is stalled.
+  // Whether that time is still running, or the local disk is stalled.
   bool should_avoid(PlacementId placement, const Turn& turn) const;
   bool are_all_usable() const { return avoid_until_us_.empty(); }
   void remove_expired(uint64_t now_us);

@@ -1,5 +1,5 @@
 // The context of one call into the coordinator, and the limits that follow from its options.
-// Rules such as C11 are in docs/internals/membership.md.
+// The rules are in docs/internals/: C33 in membership.md, and S2 in sites.md.
 #pragma once
 
 #include <algorithm>
@@ -70,7 +70,7 @@ inline uint64_t timeout_us(Operation operation, const Turn& turn) {
 }
 
 // The delay before retry number `round`, with exponential backoff. It includes the longest round
-// trip within the site. Capping the exponent prevents an overflow.
+// trip to a distant member of the site, if any. Capping the exponent prevents an overflow.
 inline uint64_t retry_delay_us(uint8_t round, const Turn& turn) {
   if (turn.env.buggify(CoordinatorFaultPoint::kRetryWithoutDelay)) return 0;
   return turn.peers.site_round_trip_us +
