@@ -15,9 +15,10 @@ void attach_if_unchanged(Edit& edit, const KeyState& state, std::string_view sub
   if (!is_changed) edit.attach(state, std::string(subkey));
 }
 
-// A removal keeps the expiration time but replicates it, so that no owner receives part of the key
-// without its expiry, or the removal of expired data after the expiry's renewal (D12). If the key
-// has expired, the edit counts as a purge.
+// For a deletion, a purge, or a removal from an expired key, which all keep the expiration time. It
+// is replicated with them, so that no owner receives part of the key without its expiry, or the
+// removal of expired data after the expiry's renewal (D12). If the key has expired, the edit counts
+// as a purge.
 void attach_expiry(Edit& edit, const KeyState& state, Hlc hlc) {
   if (!state.find(crdt::meta_subkey())) return;
   edit.is_purge = expired_meta(state, hlc.ms()) != nullptr;
@@ -33,6 +34,7 @@ ClientReply Collection::read(const ReadQuery& query, const KeyState& state) cons
     return read_entries({query.operation}, /*entries=*/{});
   // The meta entry sorts first.
   ClientReply reply = read_entries(query, std::span<const KeyEntry>(state.entries).subspan(1));
+  // Only a response with the data of the key reports its expiration time.
   if (reply.kind != ClientReply::Kind::kNotFound && reply.kind != ClientReply::Kind::kContains)
     reply.expires_at_ms = crdt::meta_expiry_ms(*meta);
   return reply;
@@ -45,8 +47,8 @@ bool Collection::is_visible(const KeyState& state, uint64_t now_ms) const {
 }
 
 // A mutation depends on earlier writes if it must know whether the key has expired, or what to
-// remove. The exception is a removal of elements with a causal context: the context lists the
-// writes that the client has seen, and only those are removed.
+// remove. A removal of elements with a causal context need not know the latter: the context lists
+// the writes that the client has seen, and only those are removed.
 MutationTraits Collection::traits(const KeyMutation& mutation, const Bucket& bucket) const {
   return {.depends_on_state = bucket.has_expiry_entries() ||
                               mutation.operation == Operation::kDelete ||
@@ -55,6 +57,7 @@ MutationTraits Collection::traits(const KeyMutation& mutation, const Bucket& buc
 }
 
 LoadPlan Collection::plan_write(const KeyMutation& mutation, const PlanContext& context) const {
+  // The header holds the meta entry and, if the type has no members, all data.
   LoadPlan plan{.needs_header = context.bucket.has_expiry_entries() || !layout().has_members()};
   if (mutation.operation != Operation::kDelete) {
     plan_update(mutation, context, plan);
@@ -75,8 +78,8 @@ Edit Collection::apply(KeyMutation& mutation, const LoadedKey& key,
   Edit edit = update(mutation, key.state, context.stamp);
   if (edit.changes.empty() || !context.bucket.has_expiry_entries()) return edit;
   if (is_removal(mutation.operation) && expired_meta(key.state, hlc.ms())) {
-    // A renewal that is in flight may revive an expired key, so a removal must take effect there
-    // too. It counts as a partial purge, and does not renew the expiry (D12).
+    // Another owner's renewal of the TTL may still revive the key, so the removal must take effect
+    // although the key has expired. It counts as a partial purge, and does not renew the TTL (D12).
     attach_expiry(edit, key.state, hlc);
     return edit;
   }
@@ -87,8 +90,9 @@ Edit Collection::apply(KeyMutation& mutation, const LoadedKey& key,
   return edit;
 }
 
-// The coordinator counts only the owners that have the last step of a deletion. Consecutive steps
-// therefore share an entry, which makes each step a dependency of the next (D3).
+// Owners acknowledge only the last step of a deletion. Consecutive steps therefore share an entry,
+// the last one of the earlier page, which makes each step a dependency of the next (D3). Steps
+// before the first change need no such link.
 Edit Collection::delete_page(const KeyMutation& mutation, const LoadedKey& key,
                              const WriteContext& context) const {
   Edit edit = remove_entries(key, mutation.causal_context.get(), context.stamp);
@@ -99,6 +103,7 @@ Edit Collection::delete_page(const KeyMutation& mutation, const LoadedKey& key,
   return edit;
 }
 
+// Removes the loaded data, or only the writes in `seen` if that is not null.
 Edit Collection::remove_entries(const LoadedKey& key, const CausalToken* seen,
                                 const Stamp& stamp) const {
   std::vector<std::pair<std::string, crdt::Entry>> deltas;
@@ -122,9 +127,11 @@ std::optional<Hlc> Collection::due_time(std::string_view subkey, const crdt::Ent
 
 std::optional<Hlc> Collection::entry_due_time(const crdt::Entry&) const { return std::nullopt; }
 
+// The caller has established that the key has expired, so all data is removed.
 Edit Collection::purge(const LoadedKey& key, const Stamp& stamp, Hlc) const {
   Edit edit = remove_entries(key, /*seen=*/nullptr, stamp);
-  // Unlike the steps of a deletion, those of a purge do not overlap.
+  // Unlike the steps of a deletion, those of a purge share no data entry: the next one starts at
+  // `resume_after`, not after it.
   if (key.has_more()) edit.resume_after = key.page_end;
   if (!edit.changes.empty()) attach_expiry(edit, key.state, stamp.hlc);
   return edit;

@@ -1,9 +1,9 @@
 // The base class of the types whose keys consist of any number of entries, such as sets and
 // counters. It implements deletion and expiry. In a bucket with a TTL, a key has an additional
-// entry with its expiration time (the "meta" entry), which each update that changes the key renews.
-// A purge is the mutation that removes the entries of an expired key. To attach an entry is to
-// replicate it with a mutation that does not change it. A large key is deleted in steps: one
-// mutation per page.
+// entry with its expiration time (the "meta" entry), which each update that changes the key renews,
+// except for a removal from an expired key. A purge is the mutation that removes the entries of an
+// expired key. To attach an entry is to replicate it with a mutation that does not change it. A
+// large key is deleted in steps: one mutation per page.
 #pragma once
 
 #include <span>

@@ -1,7 +1,8 @@
 // The bucket type `pn_counter`: a counter with one entry per replica ID (core/crdt/counter.h). An
-// entry holds that replica's total increments (p) and decrements (n), which never decrease. A
-// deletion resets an entry by recording its totals as a baseline, which reads subtract. A reset
-// entry is dropped once all owners have merged the reset. Collection implements expiry, with an
+// entry holds that replica's total increments (p) and decrements (n), which never decrease. They
+// are in the payload of its newest write, the last of its live dots (`live.back()`). A deletion
+// resets an entry by recording its totals as a baseline, which reads subtract. A reset entry is
+// dropped once all owners have merged the reset. Collection implements deletion and expiry, with an
 // additional "meta" entry.
 #include <algorithm>
 #include <utility>
@@ -67,8 +68,9 @@ class CounterType final : public Collection {
     if (!sum.fits_int64())
       return overflow("counter value would overflow a signed 64-bit integer", "");
     std::string subkey = crdt::counter_subkey(stamp.dot.replica);
-    // A vnode takes a new replica ID at each start. If possible, it continues the entry of one of
-    // its earlier IDs, so that restarts do not add entries to the counter (D13).
+    // A vnode takes a new replica ID at each start. Once it has all mutations of its earlier IDs,
+    // it continues an entry of theirs that is not reset, so that restarts do not add entries to the
+    // counter (D13).
     const auto inherited =
         std::find_if(state.entries.begin(), state.entries.end(), [&](const KeyEntry& e) {
           return e.subkey != crdt::meta_subkey() &&

@@ -3,12 +3,12 @@
 // decides which entries a request needs, how a mutation changes them, what a read returns, and when
 // they are garbage. It has no state and performs no I/O.
 //
-// A subkey identifies an entry within its key. An Hlc is a hybrid logical clock timestamp. A causal
-// context lists the writes that a client has seen. A key consists of a header and members
-// (layout.h). A program is a request in the type's own language, such as a list of Redis commands.
+// A subkey identifies an entry within its key. An Hlc is a hybrid logical clock timestamp. A key
+// consists of a header, which may include a summary, and members (layout.h). A program is a request
+// in the type's own language, such as a list of Redis commands.
 //
 // docs/internals/architecture.md explains how to add a type. Labels such as D11 refer to rules in
-// docs/internals/replication.md, and those such as C16 to rules in membership.md.
+// docs/internals/replication.md, C16 to membership.md, and R9 to redis.md.
 #pragma once
 
 #include <cstdint>
@@ -44,9 +44,9 @@ struct LoadPlan {
 struct LoadedKey {
   KeyState& state;
   const Selection& selection;
-  std::string_view page_end = {};  // the subkey at which the scan continues; empty: it is complete
+  std::string_view page_end = {};     // the first subkey that the scan left out; empty: complete
   std::string_view last_subkey = {};  // with `page_end`, the last subkey that it has read
-  uint64_t member_bytes = 0;          // the total size of the loaded members
+  uint64_t member_bytes = 0;          // the size of the members that were read from the disk
   bool is_too_large = false;          // the load was abandoned at the node's size limit
 
   bool has_more() const { return !page_end.empty(); }
@@ -57,15 +57,19 @@ struct MemberContext {
   uint64_t now_ms = 0;
   Hlc stable_time;            // Stability::local
   uint64_t step_entries = 0;  // the number of members that one step of a mutation may change
-  // Whether no entry is stored only for the causal context of its removal.
+  // Whether no removed entry is still stored to record the writes that it has seen. Only then does
+  // a summary account for all stored members.
   bool has_no_removed_entries = false;
 };
 
 struct MutationTraits {
-  // The effect depends on earlier writes, so the owner must have them first (C16, D19).
+  // The effect depends on earlier writes, so the coordinator may have to fetch them for the owner
+  // first (C16, D19). Ignored for programs.
   bool depends_on_state = true;
-  bool adds_data = true;    // it is rejected if the disk is nearly full
-  bool may_expand = false;  // the stored data or the result can be much larger than the request
+  bool adds_data = true;  // it is rejected if the disk is nearly full
+  // The stored data or the result can be much larger than the request. Such a mutation waits while
+  // the shard's budget for Edit::expanded_bytes is used up.
+  bool may_expand = false;
 };
 
 struct PlanContext {
@@ -83,12 +87,13 @@ struct Stamp {
   crdt::Dot dot;
   Hlc hlc;                        // higher than every timestamp in the key
   const crdt::VnodeClock& clock;  // the mutations that the vnode has merged, excluding `dot`
-  // Whether the vnode's retired replica IDs are sealed, so that it has all their mutations (D9).
+  // Whether the vnode's retired replica IDs are sealed, so that it has all their mutations (D9) and
+  // may continue their counter entries (D13).
   bool are_predecessors_sealed = false;
 };
 
-// Adds a member to LoadedKey::state and its selection, if that needs no wait for the disk. After it
-// has returned false, it must not be called again, and Edit::next_run must be set.
+// Adds a member to LoadedKey::state and its selection, or returns false if that needs a wait for
+// the disk. It must then not be called again, and Edit::next_run must be set.
 using MemberLoader = absl::FunctionRef<bool(const std::string& member)>;
 
 struct WriteContext {
@@ -102,14 +107,14 @@ struct WriteContext {
   // Set if another owner may be extending the TTL of a key that has expired here. Only expiration
   // times before this one are certain to have taken effect (R9 in redis.md).
   std::optional<Hlc> certain_expiry_time = {};
-  bool is_purged = false;  // Edit::needs_purge of an earlier attempt has been carried out
+  bool is_purged = false;  // this mutation has purged the key, so Edit::needs_purge must stay false
 
   // ---- for scripts
   Clock* clock = nullptr;
   const MemberLoader* load_member = nullptr;
-  ScriptCost script_cost = {};  // of the earlier runs, which lacked members and were discarded
-  bool allows_blind_writes = false;
-  bool is_disk_low = false;
+  ScriptCost script_cost = {};       // of the earlier runs, which lacked members and were discarded
+  bool allows_blind_writes = false;  // as in PlanContext
+  bool is_disk_low = false;          // a command that adds data aborts the script
 };
 
 // The parameters of a read that determine its response.
@@ -118,11 +123,11 @@ struct ReadQuery {
   uint64_t now_ms = 0;                         // the Unix time at which expiry is evaluated
   uint32_t limit = 0;                          // the page size; 0: unlimited
   std::optional<std::string_view> after = {};  // ClientReply::next of the previous page
-  std::span<const std::string> subkeys = {};   // see KeyRead
+  std::span<const std::string> subkeys = {};   // if not empty, only these members are read
 
   std::string_view program = {};
   const ParseMemo* parsed = nullptr;  // caches the parsed form of `program`
-  bool is_resp3 = false;
+  bool is_resp3 = false;              // replies use version 3 of the Redis protocol, not 2
 
   // ---- known after the load
   uint64_t seed = 0;                  // LoadPlan::seed
@@ -140,14 +145,15 @@ struct Stability {
   Hlc global;  // all owners have merged all mutations up to this time
   // The vnode lacks a mutation that may be lost, and the owners have not agreed on that yet (D9).
   bool has_unsealed_gaps = false;
-  const crdt::VnodeClock* clock = nullptr;  // the mutations that the vnode has merged
+  const crdt::VnodeClock* clock = nullptr;  // the merged mutations; set only to drop a header
 };
 
 // A type must implement the pure virtual functions. The defaults of the others suit most types.
 class DataType {
  public:
   const Layout& layout() const { return layout_; }
-  // Whether the operation or the kind of entry is of this type's family, Redis or native.
+  // Whether the operation or the kind of entry is of this type's family, Redis or native. The vnode
+  // rejects the requests and entries that are not.
   bool accepts(Operation operation) const { return is_redis(operation) == layout_.runs_programs; }
   bool accepts(crdt::EntryKind kind) const { return crdt::is_redis(kind) == layout_.runs_programs; }
 
@@ -163,15 +169,15 @@ class DataType {
   // ---- reads
 
   virtual LoadPlan plan_read(const ReadQuery& query, Random& random) const;
-  // Builds the response: on the owner for a program, and otherwise on the coordinator, from the
-  // merged entries of the owners.
+  // Builds the response: from one owner's entries for a program, and otherwise from the entries
+  // that the coordinator has merged.
   virtual ClientReply read(const ReadQuery& query, const KeyState& state) const = 0;
-  // Whether the entries show that the key exists. A key with a summary needs only its header, and
-  // any other its header and one member.
+  // Whether the key exists and has not expired, as for a listing of keys. `state` needs the header
+  // and, if the type has members but no summaries, one member that is not removed, if any.
   virtual bool is_visible(const KeyState& state, uint64_t now_ms) const = 0;
 
-  // ---- mutations, on the owner that executes them. A mutation of a large key takes several steps,
-  // each of which calls plan_write() and apply().
+  // ---- mutations, on the owner that executes them. The deletion of a large key takes several
+  // steps, each of which calls plan_write() and apply().
 
   virtual MutationTraits traits(const KeyMutation& mutation, const Bucket& bucket) const;
   virtual LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const = 0;
@@ -189,24 +195,25 @@ class DataType {
 
   // ---- garbage collection of single entries, which each owner performs on its own (D11, D13)
 
-  // Returns the time from which drop() may succeed, or nullopt if only a mutation removes the
-  // entry. For the expiration time of a collection, it is the time from which the key is purged.
+  // Returns the time from which drop() may succeed, or nullopt if the entry is not collected on its
+  // own. For the expiration time of a set or counter, it is the time from which the key is purged.
   virtual std::optional<Hlc> due_time(std::string_view subkey, const crdt::Entry& entry) const;
-  // Deletes the entry at `subkey`, which is due, on this owner only, unless older data could then
-  // return. For the summary, it deletes the obsolete entries of the header, and the caller
-  // guarantees that no write that they supersede can still arrive.
+  // Deletes the entry at `subkey`, which is due, on this owner only. The edit is empty if that is
+  // not safe yet. For the summary's subkey, it deletes the header entries that are no longer
+  // needed, and the caller guarantees that no write that they supersede can still arrive (R6).
   virtual Edit drop(KeyState& state, std::string_view subkey, const Stability& stability) const;
-  // Whether another owner may have deleted or changed the entry by `time` without a mutation.
-  // If the type has summaries, `key` has the key's entries up to this one, or else none.
+  // Whether another owner may have deleted or changed the entry by `time` without a mutation. If
+  // so, repairs and scrubs do not treat a difference in it as lost data (D24). Only types with
+  // summaries use `key`, which holds the key's header if the caller has it.
   virtual bool may_be_dropped(crdt::EntryKind kind, const crdt::Entry& entry, const KeyState& key,
                               Hlc time) const;
 
-  // ---- garbage collection of whole keys (D12)
+  // ---- garbage collection of whole keys (D12, R5)
 
-  // Returns the time at which a key with a summary has garbage, or nullopt.
+  // For a type with summaries: returns the time from which the key has garbage, or nullopt.
   virtual std::optional<Hlc> key_due_time(const KeyState& header) const;
-  // Plans and performs one step of a purge: a mutation that removes expired and obsolete entries.
-  // `stable_time` is Stability::local.
+  // Plans and performs one step of a purge: a mutation that removes expired and overwritten data.
+  // Despite its name, `resume_after` is inclusive here. `stable_time` is Stability::local.
   static LoadPlan plan_purge(const std::optional<std::string>& resume_after);
   virtual Edit purge(const LoadedKey& key, const Stamp& stamp, Hlc stable_time) const;
 
@@ -239,8 +246,8 @@ inline const DataType& data_type(BucketType type) {
 }
 inline const DataType& data_type(const Bucket& bucket) { return data_type(bucket.config.type); }
 
-// Returns the edit that deletes an existing entry, except for its causal context, which stays until
-// the vnode clock makes it redundant (D6).
+// Returns the edit that deletes an existing entry, except for the record of the writes that it has
+// seen (Entry::context), which stays until the vnode clock makes it redundant (D6).
 Edit drop_entry(const DataType& type, KeyState& state, std::string_view subkey);
 
 // Whether the operation removes data of a native (not Redis) type.
@@ -248,7 +255,7 @@ constexpr bool is_removal(Operation operation) {
   return operation == Operation::kDelete || operation == Operation::kSetRemove;
 }
 
-// The error for a request whose causal context has writes that the replica lacks.
+// The error for a request whose client has seen writes that the replica lacks.
 ClientError replica_behind();
 
 // Returns the Unix time at which a native key expires after a mutation at `hlc`, or 0 if the bucket

@@ -16,11 +16,11 @@
 
 namespace vordb::types {
 
-// The limit on the total size of the subkeys that one mutation affects. A larger mutation is split
-// into several steps, each with its own dot.
+// The limit on the total size of the subkeys that a client's mutation may change under one dot. A
+// larger one is rejected. Deletions and purges instead take one step, with its own dot, per page.
 inline constexpr size_t kMaxDotBytes = 4 << 20;
 
-// The change of one entry. `before` and `after` are null if the entry is absent.
+// The change of one entry. `before` and `after` are null or empty if the entry is absent.
 struct EntryChange {
   std::string subkey;
   SharedEntry before;
@@ -35,12 +35,13 @@ struct EntryChange {
 struct Edit {
   static Edit rejection(ClientError error);
 
-  // These three functions append to `changes`. `state` must have loaded the entry.
+  // These three functions append to `changes`. `state` must have loaded the entry, except for a
+  // blind write.
   //
   // Overwrites the entry in `state`. An empty `entry` removes it.
   void replace(KeyState& state, std::string subkey, crdt::Entry entry);
-  // Merges a CRDT delta into the entry in `state`. Unlike replace(), this cannot undo a write that
-  // the delta has not seen. `clock` is the set of mutations that the vnode has merged.
+  // Merges a CRDT delta into the entry in `state`, by the rule of the entry's kind. `clock` is the
+  // set of mutations that the vnode has merged.
   void merge(KeyState& state, std::string subkey, crdt::Entry delta, const crdt::VnodeClock& clock);
   // Replicates the entry with this mutation without changing it.
   void attach(const KeyState& state, std::string subkey);
@@ -50,7 +51,7 @@ struct Edit {
   // before and after the changes.
   std::optional<Hlc> old_due_time;
   std::optional<Hlc> new_due_time;
-  // The edit removes expired data, so a later write must not be replicated without it (D12).
+  // The edit removes expired data of a set or counter, so later writes are sent with it (D12).
   bool is_purge = false;
   // Set if the key was too large for one step. A purge resumes at this subkey, a deletion after it.
   std::optional<std::string> resume_after;
@@ -59,7 +60,7 @@ struct Edit {
   std::optional<ClientError> error;  // if set, the mutation is rejected, and nothing is stored
   std::string result;                // the data for the response, set by the first step
   Hlc highest_hlc;                   // the highest timestamp used, if the step needed several
-  uint64_t expanded_bytes = 0;       // key and result size, if they may far exceed the request
+  uint64_t expanded_bytes = 0;       // the cost of a mutation that may expand, or of a script
   // Set if a script needs more entries. Nothing is stored, and the step must be planned again.
   Box<ScriptProgress> next_run;
   // Set if the key's expired members must be purged first. Nothing is stored.

@@ -26,7 +26,7 @@ struct Layout {
   std::string_view header_end;  // the exclusive upper bound of the header's subkeys
   std::string_view members_end =
       {};  // that of the members' subkeys; empty: the type has no members
-  // Whether keys may have a summary. Such a key is garbage-collected as a whole.
+  // Whether keys may have a summary. They are then queued for garbage collection as a whole.
   bool has_summary = false;
   // Whether requests are programs that one owner executes, reads included. Otherwise the
   // coordinator of a read merges the entries of several owners.
@@ -37,10 +37,10 @@ struct Layout {
   bool is_single_entry() const { return main_entry && !has_members(); }
 };
 
-// Returns the prefix that the entries of this entry's member share, or `subkey` for a header entry.
+// Returns the prefix that the entries of a Redis member share. Any other subkey is returned as is.
 std::string_view member_of(std::string_view subkey);
-// Returns the subkey at which the next page starts if a page has reached this entry. Members with
-// the same hash are on the same page, so that the hash can serve as a cursor.
+// Returns the subkey at which the next page starts if a page has reached this entry. Redis members
+// with the same hash are on the same page, so that the hash can serve as a cursor.
 std::string page_end_after(std::string_view subkey);
 
 // A planned read of one entry, or of the subkeys in [begin, end).
@@ -62,9 +62,10 @@ struct Fetch {
 // The reads that load the selected members of a key.
 struct MemberPlan {
   std::vector<Fetch> fetches;  // performed from the back
-  // Whether the key has no other members than those in the ranges of `fetches`.
+  // Whether the key has no other members than those in the ranges of `fetches`, so that the loader
+  // may cache a complete result as the whole key.
   bool covers_all_members = false;
-  bool exceeds_limit = false;  // the selection has too many members, so its scan is omitted
+  bool exceeds_limit = false;  // too many members: the scan is omitted, and reported as incomplete
 };
 
 }  // namespace vordb::types

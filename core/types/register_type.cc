@@ -35,8 +35,9 @@ class RegisterType final : public DataType {
   }
 
   // A blind write does not load the old value. If that was a tombstone, its row stays in the
-  // garbage collection queue until it is due. With a TTL, every value has such a row, and with a
-  // causal context, apply() must check the old dots, so these writes are not blind.
+  // garbage collection queue until it is due. With a TTL, every value has such a row, and a
+  // deletion with a causal context must check the old dot, so neither a TTL nor a context allows a
+  // blind write.
   LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const override {
     const bool is_blind = context.allows_blind_writes && context.bucket.config.ttl_seconds == 0 &&
                           !mutation.causal_context;
@@ -71,6 +72,7 @@ class RegisterType final : public DataType {
 
   std::optional<Hlc> due_time(std::string_view, const crdt::Entry& entry) const override {
     if (entry.live.empty()) return std::nullopt;
+    // A merge keeps only the winning write, so there is one live dot.
     const crdt::Payload& payload = entry.live.back().payload;
     if (payload.is_tombstone) return payload.hlc;
     if (payload.expires_at_ms == 0) return std::nullopt;

@@ -52,7 +52,8 @@ class SetType final : public Collection {
   }
 
   // `subkeys` selects single elements; otherwise the read is a page. The scan of the first page
-  // includes the meta entry, so the limit is raised by 1, unless that would overflow.
+  // includes the meta entry, which later pages load as the header. The limit of every page is
+  // raised by 1 to allow for it, unless that would overflow.
   LoadPlan plan_read(const ReadQuery& query, Random&) const override {
     if (!query.subkeys.empty())
       return {.needs_header = true, .selection = {{query.subkeys.begin(), query.subkeys.end()}}};

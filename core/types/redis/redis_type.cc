@@ -1,5 +1,6 @@
 // The bucket type `redis`. It connects the commands (redis/commands) and the representation of keys
-// (redis/data) to the DataType interface. A program is the list of commands in one request.
+// (redis/data) to the DataType interface. A program is the list of commands in one request. Rules
+// such as R5 are in docs/internals/redis.md, and those such as D26 in replication.md.
 //
 // A member is a set element or hash field. Members are sorted by a hash of their name, their
 // position. The header is the rest of the key: the string, the expiry entry that EXPIRE writes, the
@@ -49,7 +50,7 @@ void add_changes(KeyEditor& editor, Edit& edit) {
     added.before = change.before;
     added.after = state.share(change.subkey);
     added.is_local = change.subkey == crdt::kSummarySubkey;
-    // Only a plain string has no summary.
+    // A key without a summary has only its string entry.
     added.is_whole_key = change.subkey == crdt::kStringSubkey && !state.find(crdt::kSummarySubkey);
   }
   edit.old_due_time = editor.previous_due_time();
@@ -62,8 +63,9 @@ Edit to_edit(KeyEditor& editor) {
   return edit;
 }
 
-// Whether a large key is deleted in one step, by a tombstone. Without other owners, no concurrent
-// write needs to survive. Garbage collection removes the members later.
+// Whether a deletion writes a tombstone that hides all members, instead of removing them page by
+// page. It would hide concurrent writes too, so there must be no other owner. A program that also
+// lists members is excluded, because they are not all loaded.
 bool uses_tombstone(const Program& program, const LoadedKey& key, bool is_sole_owner) {
   return key.has_more() && is_sole_owner && !program.lists_members();
 }
@@ -79,8 +81,8 @@ bool exceeds_dot_size(KeyEditor& editor) {
 std::optional<std::string> run_with_scripts(const Program& program, const KeyMutation& mutation,
                                             const LoadedKey& key, const WriteContext& context,
                                             KeyWriter& writer, Edit& edit) {
-  // If blind writes are allowed, no removed members are stored, so an empty summary means that
-  // there is nothing to load.
+  // Writes may skip their reads (be blind) only while no entries of removed members are stored. An
+  // empty summary then means that there is nothing to load.
   const bool has_all_members =
       context.allows_blind_writes && redis::Summary::stored_in(key.state) == redis::Summary{};
   redis::ScriptRunner scripts({.loaded = {key.selection, context.seed, context.script_cost},
@@ -105,7 +107,7 @@ std::optional<std::string> run_with_scripts(const Program& program, const KeyMut
   } else if (!scripts.error().empty()) {
     // Strips the prefix "ERR " or "OOM ".
     edit.error = rejected(ErrorCode::kBadRequest, scripts.error().substr(sizeof "ERR"), "");
-    // Another owner may have free space, but only a cheap script is run there again.
+    // kDiskFull lets the coordinator try another owner, which only a cheap script justifies.
     if (scripts.error().starts_with("OOM") && cost.instructions < 500'000 && cost.cpu_us < 10'000) {
       edit.error->code = ErrorCode::kDiskFull;
       edit.error->hint = "free up disk space; scripts that only read or delete still work";
@@ -139,6 +141,7 @@ class RedisType final : public DataType {
   }
 
   MemberPlan plan_members(const Selection& selection, const MemberContext& context) const override {
+    // Without the header, there is no summary from which to plan.
     return context.header ? redis::plan_members(selection, context)
                           : DataType::plan_members(selection, context);
   }
@@ -147,7 +150,7 @@ class RedisType final : public DataType {
 
   LoadPlan plan_read(const ReadQuery& query, Random& random) const override {
     const Program& program = query.parsed->parse<Program>(query.program);
-    if (!program.is_valid()) return {.needs_header = true};
+    if (!program.is_valid()) return {.needs_header = true};  // read() rejects it
     const uint64_t seed = program.draw_seed(random);
     return {/*needs_header=*/true, program.select(query.after.value_or(""), seed), seed};
   }
@@ -156,9 +159,10 @@ class RedisType final : public DataType {
     const Program& program = query.parsed->parse<Program>(query.program);
     if (!program.is_valid() || program.runs_as_mutation())
       return ClientReply::from_error(malformed_error());
+    // A transaction cannot be paginated.
     if (query.is_too_large || (query.has_more && program.is_transaction()))
       return ClientReply::from_error(redis::too_large_error());
-    // Position 0 means that no member can follow.
+    // A page that ends after the highest position wraps around to 0, and is the last one.
     const std::string_view page_end = redis::position_of(query.page_end) == 0 ? "" : query.page_end;
     ClientReply reply = redis::to_client_reply(program.run(
         state, /*writer=*/nullptr,
@@ -181,7 +185,7 @@ class RedisType final : public DataType {
 
   LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const override {
     const Program& program = program_of(mutation);
-    if (!program.is_valid()) return {};
+    if (!program.is_valid()) return {};  // apply() rejects it
     // A script that lacked members runs again with its extended selection.
     if (context.script)
       return {/*needs_header=*/true, context.script->selection, context.script->seed};
@@ -189,6 +193,7 @@ class RedisType final : public DataType {
     Selection selection = program.select(/*page_begin=*/{}, seed);
     selection.is_blind_write &= context.allows_blind_writes;
     if (context.resume_after) {
+      // A deletion continues after this entry, which is loaded too, for apply() to attach.
       selection.begin = page_end_after(*context.resume_after);
       selection.members.emplace_back(member_of(*context.resume_after));
     }
@@ -203,6 +208,8 @@ class RedisType final : public DataType {
     const Program& program = program_of(mutation);
     if (!program.is_valid()) return Edit::rejection(malformed_error());
     const bool has_tombstone = uses_tombstone(program, key, context.is_sole_owner);
+    // A transaction or script has only one step, so it fails if its members are not all loaded,
+    // unless a tombstone can delete them.
     if (key.is_too_large || (key.has_more() && program.is_transaction() && !has_tombstone)) {
       Edit edit = Edit::rejection(redis::too_large_error());
       edit.expanded_bytes = key.member_bytes;
@@ -226,10 +233,12 @@ class RedisType final : public DataType {
       if (program.may_expand())
         edit.expanded_bytes +=
             key.state.bytes() + (result ? result->size() : redis::kMaxKeyReplyBytes);
+      // The changes are discarded after an error, and before a purge or another run. A run that
+      // lacked members is repeated first, since its request for a purge rests on incomplete data.
       edit.needs_purge = writer.needs_purge() && !edit.next_run;
       if (edit.next_run || edit.error || edit.needs_purge) return edit;
-      // Only scripts, transactions and SPOP need the check. The client's node has split other
-      // commands by the size of their arguments.
+      // Only scripts, transactions and SPOP are checked, the latter two only if they involve enough
+      // bytes. The client's node has split other commands by size, and DEL is limited to a page.
       const bool may_exceed_dot =
           program.has(redis::Command::kScript) ||
           ((program.is_transaction() || key.selection.scan == MemberScan::kSample) &&
@@ -259,7 +268,7 @@ class RedisType final : public DataType {
 
   // ---- garbage collection
 
-  // Only reset subtotals are collected one by one, like the entries of a counter.
+  // Only reset subtotals are collected one by one, as in a counter. key_due_time() covers the rest.
   std::optional<Hlc> due_time(std::string_view subkey, const crdt::Entry& entry) const override {
     crdt::EntryKind kind;
     if (!crdt::parse_kind(subkey, &kind) || kind != crdt::EntryKind::kRedisCounter)
@@ -274,8 +283,9 @@ class RedisType final : public DataType {
     return drop_entry(*this, state, subkey);
   }
 
-  // No owner drops a header entry that visible data depends on: a string with a visible value, or
-  // an expiry entry that is still pending or was written after the current key was created.
+  // Only the string, the expiry entry and reset subtotals lose data without a mutation. No owner
+  // drops a string with a visible value, or an expiry entry whose time is pending or that was
+  // written after the visible key was created.
   bool may_be_dropped(crdt::EntryKind kind, const crdt::Entry& entry, const KeyState& key,
                       Hlc time) const override {
     if (kind == crdt::EntryKind::kRedisString)
@@ -308,7 +318,7 @@ class RedisType final : public DataType {
     Edit edit = to_edit(editor);
     VORDB_SLOW_ASSERT(is_visible(key.state, stamp.hlc.ms()) == did_exist,
                       "a purge must neither remove nor revive a key (R5)");
-    if (end != redis::kMembersEnd) edit.resume_after = end;
+    if (end != redis::kMembersEnd) edit.resume_after = end;  // inclusive for a purge
     return edit;
   }
 
@@ -328,8 +338,8 @@ class RedisType final : public DataType {
       editor.put(subkey, std::move(rest));
     };
     const KeyView key = KeyView::at_stable_time(header, stable_time);
-    // Each of the two entries limits which data the other's expiration time applies to, so neither
-    // may be dropped ahead of the other.
+    // Each of the two entries limits which data the other's expiration time applies to, so if one
+    // of them is waiting only for the base, the other waits too.
     if ((key.can_drop_string() && !is_under_base(crdt::kStringSubkey)) ||
         (key.can_drop_expiry() && !is_under_base(crdt::kExpirySubkey)))
       return {};

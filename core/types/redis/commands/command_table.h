@@ -38,8 +38,8 @@ enum class CommandGroup : uint8_t {
 };
 const char* to_string(CommandGroup group);
 
-// The data that must be loaded before a KeyFunction runs. The key's header, which is everything
-// except its members, is always loaded. Argument 0 is the command name, and argument 1 is the key.
+// The data that must be loaded before a KeyFunction runs. All values include the key's header,
+// which is everything except its members. Argument 0 is the command name.
 enum class Needs : uint8_t {
   kHeader,      // only the header
   kBlindWrite,  // like kHeader, but may skip the old string unless NX, XX, GET or KEEPTTL is set
@@ -48,7 +48,7 @@ enum class Needs : uint8_t {
   kEachField,   // the members named by arguments 2, 4 and so on
   kAllMembers,  // every member, one page at a time
   kPage,        // the members that follow the cursor in argument 2
-  kSample,      // random members; argument 2 is their number
+  kSample,      // random members; the optional argument 2 is their number
   kDeletion,    // the members of all types, to remove them; a large key takes several steps
 };
 
@@ -84,7 +84,7 @@ struct Command {
   KeyPositions keys;
   Needs needs = Needs::kHeader;
   KeyFunction* on_key = nullptr;
-  // If `on_key` is set too, the procedure runs only when the command needs several requests.
+  // If `on_key` is set too, the procedure runs only when the command may need several requests.
   Procedure* procedure = nullptr;
   std::string_view syntax;  // the arguments, as shown in the documentation
   std::string_view summary;
@@ -92,7 +92,7 @@ struct Command {
   bool has(Flag flag) const { return (flags & flag) != 0; }
   // Whether a request with this command is a kRedisWrite rather than a kRedisRead.
   bool runs_as_mutation() const { return has(kWrites) || has(kScript); }
-  // The type whose members the command reads.
+  // The type whose members the command accesses. Meaningful only for set and hash commands.
   Type member_type() const { return group == CommandGroup::kSet ? Type::kSet : Type::kHash; }
   bool accepts(size_t arguments) const {
     return arity < 0 ? arguments >= size_t(-arity) : arguments == size_t(arity);

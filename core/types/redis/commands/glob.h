@@ -16,7 +16,8 @@ class GlobMatcher {
  public:
   explicit GlobMatcher(int64_t initial_steps = 64 << 10) : allowed_steps_(initial_steps) {}
 
-  // Supports `*`, `?`, `[a-z]`, `[^a]` and `\` as an escape. Returns false once is_exhausted().
+  // Supports `*`, `?`, `[a-z]`, `[^a]` and `\` as an escape. Returns false once is_exhausted(),
+  // which the caller must check to distinguish that from a mismatch.
   bool matches(std::string_view pattern, std::string_view text);
   bool is_exhausted() const { return steps_ > allowed_steps_; }
   int64_t steps() const { return steps_; }

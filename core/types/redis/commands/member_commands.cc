@@ -3,7 +3,7 @@
 // name. That hash, its position, is the cursor of SSCAN and HSCAN.
 //
 // Each function gets the arguments (`call.args`: the command's name, the key, and the rest) and a
-// view of the key (`call.key`), in which only the members that the command needs are loaded. It
+// view of the key (`call.key`), in which the members that the command needs are loaded. It
 // writes the reply to `call.out`, and changes the key through `call.writer`. Error messages and the
 // order of the checks follow Redis.
 #include <algorithm>
@@ -33,8 +33,8 @@ bool put_member(KeyCall& call, size_t index, std::string_view value) {
   return is_new;
 }
 
-// Returns the loaded members from the subkey `begin` on. As in Redis, the fields of a small hash
-// are in insertion order (R10). Other members are in storage order.
+// Returns the loaded members from the subkey `begin` on. Up to kMaxOrderedFields hash fields are in
+// insertion order, as for a small hash in Redis (R10). Any other result is in storage order.
 std::vector<std::string_view> listed_members(const KeyView& key, std::string_view begin) {
   std::vector<std::string_view> members = key.members(begin);
   if (key.type() != Type::kHash || members.size() > kMaxOrderedFields) return members;
@@ -123,7 +123,7 @@ void list(KeyCall& call) {
   }
 }
 
-// SSCAN and HSCAN. The loaded members are one page.
+// SSCAN and HSCAN. The loaded members are one page, or the whole key in a transaction or script.
 void scan(KeyCall& call) {
   const std::optional<uint64_t> cursor = parse_cursor(call.args[2]);
   if (!cursor) return call.out.error("ERR invalid cursor");
@@ -169,6 +169,7 @@ void random_members(KeyCall& call) {
       repeats ? call.key.members() : pick_members(call, uint64_t(*count));
   if (!has_count) return members.empty() ? call.out.null() : call.out.bulk(name_of(members[0]));
   const uint64_t total = repeats && !members.empty() ? uint64_t(-*count) : members.size();
+  // A mutation is limited by the shard's budget instead.
   if (repeats && !call.writer) call.context.repeated_samples += total;
   if (call.context.repeated_samples > kMaxRepeatedSamples) return;  // the request is rejected
   const bool has_values = call.args.size() == 4;

@@ -13,7 +13,7 @@ namespace {
 // The total size of the versions of a string that one transaction may write, as with APPEND.
 constexpr size_t kMaxRewrittenBytes = 64 << 20;
 // A command such as HSCAN or SPOP visits all loaded members even if its reply is empty. An entry
-// counts as 2 bytes, plus its name if that is matched against a pattern. One page always fits.
+// counts as 2 bytes, plus its subkey for SSCAN and HSCAN, which may match it against a pattern.
 constexpr size_t kMaxScannedBytes = 8 << 20;
 // An owner runs read-only transactions as their data arrives, without the budget per turn that it
 // has for writes. Each may therefore cost only a few pages.
@@ -42,8 +42,8 @@ void add_named_members(Selection& selection, const Command& command, Arguments a
   });
 }
 
-// Returns the magnitude of the count of SPOP, SRANDMEMBER or HRANDFIELD. An invalid count selects
-// nothing; the command reports the error.
+// Returns the magnitude of the count of SPOP, SRANDMEMBER or HRANDFIELD: 1 if it is omitted, and 0
+// if it is invalid, which the command reports.
 uint64_t sample_size(Arguments arguments) {
   const int64_t count = arguments.size() > 2 ? parse_integer(arguments[2]).value_or(0) : 1;
   return std::min<uint64_t>(count < 0 ? 0 - uint64_t(count) : uint64_t(count), INT32_MAX);
@@ -73,7 +73,7 @@ Selection scan_for(const Command& command, Arguments arguments, std::string_view
               .limit = uint32_t(std::min<uint64_t>(count, kMaxPageMembers))};
     }
     case Needs::kSample:
-      // Members are sorted by a hash, so those that follow a random hash are a random sample.
+      // Members are sorted by a hash, so those after a random hash approximate a random sample.
       return {.scan = MemberScan::kSample,
               .begin = position_begin(type, uint32_t(seed)),
               .limit = uint32_t(sample_size(arguments)) + kSampleSlack};
@@ -88,6 +88,7 @@ Selection scan_for(const Command& command, Arguments arguments, std::string_view
 }  // namespace
 
 void add_scan(Selection& all, const Selection& next) {
+  // The scan of a deletion already loads all members.
   if (next.scan == MemberScan::kNone || all.scan == MemberScan::kDeletion) return;
   const bool is_first = all.scan == MemberScan::kNone;
   if (next.scan == MemberScan::kSample &&
@@ -101,7 +102,7 @@ void add_scan(Selection& all, const Selection& next) {
   }
   all.scan = next.scan == MemberScan::kDeletion ? MemberScan::kDeletion : MemberScan::kAllTypes;
   all.begin = kMembersBegin;
-  all.limit = kMaxPageMembers;
+  all.limit = kMaxPageMembers;  // not 0, which would let a deletion take several steps
 }
 
 void add_to_selection(Selection& all, const Command& command, Arguments arguments, uint64_t seed) {
@@ -261,7 +262,7 @@ Selection Program::select(std::string_view page_begin, uint64_t seed) const {
     add_named_members(selection, command, step.arguments);
   }
   sort_unique(selection.members);
-  // Earlier commands may remove members of the sample.
+  // Other commands may remove their named members from the sample, so it grows by that number.
   if (selection.scan == MemberScan::kSample) selection.limit += uint32_t(selection.members.size());
   return selection;
 }

@@ -1,10 +1,11 @@
 // A program is the list of Redis commands in a single-key request: one command, or a transaction on
 // one key. The commands' arguments determine which of the key's members (set elements or hash
-// fields) must be loaded. The program then runs without interruption. It runs on one of the key's
-// replicas.
+// fields) must be loaded. One of the key's replicas then runs the commands without interruption.
+// Only the deletion of a large key continues in further steps.
 //
-// The key's other entries, its header, are always loaded. A Selection lists the members to load by
-// subkey, their identifier in storage, and may add one scan over consecutive members.
+// The key's other entries, its header, are loaded too, except that a blind write
+// (Needs::kBlindWrite) may skip the old string. A Selection lists the members to load by subkey,
+// their identifier in storage, and may add one scan over consecutive members.
 #pragma once
 
 #include <cstddef>
@@ -30,7 +31,7 @@ inline constexpr size_t kMaxProgramCommands = 10'000;
 inline constexpr size_t kMaxProgramBytes = 3 << 20;
 inline constexpr size_t kMaxTransactionOnKeyBytes = kMaxValueBytes + 2 * kMaxMemberBytes;
 inline constexpr size_t kMaxScriptBytes = 256 << 10;
-// The number of members that a command names or removes, and at least 1.
+// The number of members that a command names, or the count of SPOP. It is at least 1.
 size_t member_count(const Command& command, Arguments arguments);
 // Returns the error for something of `bytes` bytes that exceeds `limit`.
 std::string oversize_error(std::string_view what, size_t bytes, size_t limit);
@@ -38,9 +39,11 @@ std::string oversize_error(std::string_view what, size_t bytes, size_t limit);
 std::string size_error(const Command& command, Arguments arguments);
 // Whether the command needs the permission `read`.
 bool returns_data(const Command& command, Arguments arguments);
-// Whether the command is a write whose reply contains a stored value or member, which may be large.
+// Whether the command is a script, or a write whose reply has a stored value or member. Such a
+// reply may be large, so a session limits how many are in flight.
 bool writes_and_returns_value(const Command& command, Arguments arguments);
-// Whether the command has at least one key, and all its keys are equal. True for any script.
+// Whether the command has at least one key, and all its keys are equal. True for EVAL and its
+// variants with any keys, because a script may access only the first.
 bool has_one_key(const Command& command, Arguments arguments);
 // Whether the command returns members that it does not name.
 bool lists_members(const Command& command);
@@ -86,19 +89,19 @@ class Program {
   explicit Program(std::string_view encoded);
 
   // False if `encoded` is malformed, exceeds a limit or contains a command that is not a single-key
-  // command. Only has() and returns_data() may be called on an invalid program.
+  // command. Only has(), runs_as_mutation() and returns_data() may be called on an invalid program.
   bool is_valid() const { return is_valid_; }
   bool has(Command::Flag flag) const { return (flags_ & flag) != 0; }
-  // Whether the request is a kRedisWrite rather than a kRedisRead.
+  // Whether the request is a kRedisWrite rather than a kRedisRead. True even for EVAL_RO.
   bool runs_as_mutation() const { return has(Command::kWrites) || has(Command::kScript); }
-  bool returns_data() const;
-  // Whether the stored data or the replies can be much larger than the commands.
+  bool returns_data() const;  // whether a command needs the permission `read`
+  // Whether the stored data or the replies can be much larger than the commands (MutationTraits).
   bool may_expand() const;
-  // Whether there may be several commands. They cannot be paginated or applied in several steps.
+  // Whether there are several commands or a script. They cannot be paginated or take several steps.
   bool is_transaction() const { return steps_.size() > 1 || has(Command::kScript); }
-  // Whether a command returns members that it does not name.
+  // Whether a command returns members that it does not name. Those in scripts do not count.
   bool lists_members() const;
-  // Returns a random seed for select() and RunContext, or 0 if no command picks random members.
+  // Returns a random seed for select() and RunContext, or 0 without scripts and random members.
   uint64_t draw_seed(Random& random) const;
 
   // Returns the members to load. `page_begin` is the subkey at which a paginated command such as
@@ -114,7 +117,8 @@ class Program {
     ArgumentList arguments;
   };
 
-  // Like the sum of member_count(), but a member that several commands name counts once.
+  // Like the sum of member_count(), but a name that is repeated counts once, and a command that
+  // needs only the header does not count.
   size_t distinct_members() const;
 
   absl::InlinedVector<Step, 1> steps_;

@@ -30,7 +30,7 @@ char take_escape(std::string_view& line) {
 }
 
 // Removes one word of an inline command from `line`. Returns nullopt if a quote is not closed, or
-// is followed by more than a space.
+// is directly followed by anything but whitespace.
 std::optional<std::string> take_word(std::string_view& line) {
   std::string word;
   char quote = 0;
@@ -171,7 +171,7 @@ RequestParser::Status RequestParser::complete(size_t consumed_bytes, std::string
   return Status::kComplete;
 }
 
-// Like Redis, the parser does not check the two bytes that end a line or a bulk string.
+// Like Redis, the parser does not check the LF of a line, or the CRLF after a bulk string.
 RequestParser::Status RequestParser::parse_array(std::string_view input, size_t max_bytes,
                                                  bool is_unauthenticated) {
   while (remaining_ != 0) {

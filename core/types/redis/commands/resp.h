@@ -68,11 +68,12 @@ class ReplyWriter {
 
 inline bool is_error(std::string_view reply) { return reply.starts_with('-'); }
 // Removes the first line from `reply` and returns its number: the value of an integer, or the
-// length of a string or aggregate. Returns 0 if the line has no number.
+// length of a string or aggregate. If the line has no number, returns 0 and may remove only part of
+// it.
 int64_t take_number(std::string_view& reply);
 // Removes a bulk string from `reply` and returns its content.
 std::string_view take_bulk(std::string_view& reply);
-// Removes a whole reply of any type from `replies`, and returns its encoding.
+// Removes a whole reply of any type except a push from `replies`, and returns its encoding.
 std::string_view take_reply(std::string_view& replies);
 
 // Parses the requests of a connection incrementally: arrays of bulk (length-prefixed) strings, and
@@ -92,7 +93,7 @@ class RequestParser {
   // The results after kComplete. They are valid until the next parse() or a change of the input.
   // An empty request has no arguments and gets no reply.
   Arguments arguments() const { return arguments_; }
-  std::string_view encoded() const { return encoded_; }  // equals encode_command(arguments())
+  std::string_view encoded() const { return encoded_; }  // the request as input for take_command()
   size_t consumed_bytes() const { return consumed_bytes_; }
   // Frees the memory of arguments(), which can exceed that of the request.
   void release_arguments() { arguments_.clear(); }

@@ -128,7 +128,8 @@ void getex(KeyCall& call) {
     call.writer->set_expiry(call.key, *expires_at_ms);
 }
 
-// MGET, MSET and MSETNX get here only if all their keys are equal.
+// MGET, MSET and MSETNX get here only if all their keys are equal. A reply above kMaxKeyReplyBytes
+// fails the request, so MGET stops there.
 void mget(KeyCall& call) {
   call.out.array(call.args.size() - 1);
   for (size_t i = 1; i < call.args.size() && call.out.bytes() <= kMaxKeyReplyBytes; ++i)

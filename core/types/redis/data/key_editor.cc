@@ -62,7 +62,7 @@ Hlc KeyWriter::assign_added_at(const KeyView& key, std::string_view field) {
   return hlc();
 }
 
-// A purge assumes that the write which sets an expiration time precedes that time (R5).
+// A purge assumes that the write which sets an expiration time is not later than that time (R5).
 uint64_t KeyWriter::clamp_expiry_to_now(uint64_t time_ms) const {
   return time_ms == 0 ? 0 : std::max(time_ms, hlc_.ms());
 }
@@ -154,7 +154,7 @@ void KeyWriter::delete_expiry() {
 void KeyWriter::set_member(const KeyView& key, std::string_view member, std::string_view value) {
   VORDB_ASSERT(!key.exists() || key.type() == type_of(member),
                "a member must join an instance of its own type (R1, R3)");
-  if (!key.exists()) delete_expiry();
+  if (!key.exists()) delete_expiry();  // a new key must not inherit a leftover TTL (R4)
   crdt::Payload payload;
   payload.instance = instance_for(key);
   if (type_of(member) == Type::kHash) {
@@ -202,8 +202,8 @@ bool KeyWriter::increment(const KeyView& key, std::string_view prefix, int64_t a
   const Entry* continued = nullptr;
   // A subtotal belongs to one instance, and concurrently created instances can all be in effect.
   // This replica's subtotals differ in the last byte of the subkey, their index. Continue the one
-  // of this instance. If there is none, start anew at the first index that is absent, reset or
-  // obsolete. If all 256 are in use, continue the last.
+  // of this instance. If there is none, continue an inherited one, or start at the first index that
+  // is absent, reset or obsolete. If all 256 are in use, continue the last.
   unsigned index = 0;
   const std::string_view own(subkey.data(), subkey.size() - 1);
   for (const KeyEntry& e : entries_with_prefix(state(), own)) {
@@ -333,8 +333,8 @@ void KeyWriter::purge(const KeyView& now, const KeyView& stable, std::string_vie
   if (!editor_.has_changes()) return;
   const Entry* string = state().find(crdt::kStringSubkey);
   if (string) editor_.attach(crdt::kStringSubkey);
-  // The string's own expiration time applies only if there is no expiry entry, so the absence of
-  // that entry is a reason too (D24).
+  // A later expiry entry would override the string's own expiration time, so the absence of that
+  // entry is a reason too (D24).
   if (state().find(crdt::kExpirySubkey) ||
       (string && !string->live.empty() && string->live.back().payload.expires_at_ms != 0))
     editor_.attach(crdt::kExpirySubkey);

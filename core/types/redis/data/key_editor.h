@@ -47,7 +47,7 @@ class KeyEditor {
   bool has_changes() const { return !changes_.empty(); }
   // Returns the changed and attached entries, including the summary, sorted by subkey.
   std::span<const Change> finish();
-  // The time for which the key's garbage collection was scheduled before the changes.
+  // KeyView::due_time() of the key before the changes.
   std::optional<Hlc> previous_due_time() const { return previous_due_time_; }
 
  private:
@@ -57,7 +57,7 @@ class KeyEditor {
   absl::InlinedVector<Change, 2> changes_;
 };
 
-// Writes the entries of one mutation, and tags them all with its unique ID (its dot). A `key`
+// Writes the entries of one mutation, and tags new values with its unique ID (its dot). A `key`
 // argument must be a view of the key as it was before the current command.
 class KeyWriter {
  public:
@@ -101,11 +101,12 @@ class KeyWriter {
   // Increments the string (`prefix` is kStringSubtotalPrefix) or a hash field (`prefix` is its
   // subkey). Returns false, with no effect, if this replica's total would exceed kMaxCounterTotal.
   bool increment(const KeyView& key, std::string_view prefix, int64_t amount);
-  // Removes the string and all loaded members.
+  // Removes the string, its subtotals and all loaded members, and cancels a pending expiration.
+  // has_removed_key() is then true, and the caller must delete any further pages of members.
   void remove_key();
   bool has_removed_key() const { return has_removed_key_; }
   // Makes remove_key() write a tombstone instead, which hides all older data of the key, even data
-  // that is not loaded or not yet received here.
+  // that is not loaded or not yet received here. No further pages need to be deleted.
   void delete_with_tombstones() { uses_tombstones_ = true; }
 
   // Garbage-collects the header and the members in [begin, end), which must be fully loaded (R5).

@@ -9,7 +9,7 @@
 //   instance  one lifetime of a key, from its creation until it is overwritten, deleted or expires;
 //             identified by the creation timestamp
 //
-// Stored keys and member subkeys begin with a hash, so that a position in storage order fits into
+// Stored keys and member subkeys contain a hash, so that a position in storage order fits into
 // the integer cursor of SCAN and SSCAN.
 #pragma once
 
@@ -31,7 +31,7 @@ inline constexpr size_t kMaxValueBytes = 8'000'000;
 // A hash of up to this many fields is listed in insertion order (R10 in docs/internals/redis.md).
 inline constexpr size_t kMaxOrderedFields = 128;
 
-// The maximum number of members that one request returns for SMEMBERS, SSCAN and similar commands.
+// The largest page size, in members, of SMEMBERS, SSCAN and similar commands.
 inline constexpr uint32_t kMaxPageMembers = 10'000;
 // To pick N random members, a command loads N + kSampleSlack consecutive ones to choose from.
 inline constexpr uint32_t kSampleSlack = 64;

@@ -30,6 +30,7 @@ KeyView::KeyView(const KeyState& state, uint64_t now_ms)
   for (const KeyEntry& e : state.entries) {
     if (!is_header(e.subkey)) break;
     if (e.entry->live.empty()) continue;
+    // A merge leaves each header entry with at most one live dot, the write that is in effect.
     const crdt::Payload& payload = e.entry->live.back().payload;
     if (e.subkey == crdt::kStringSubkey) {
       string_ = {.exists = true,
@@ -40,7 +41,8 @@ KeyView::KeyView(const KeyState& state, uint64_t now_ms)
       if (string_.has_value)
         instances_.push_back({Type::kString, payload.hlc, /*is_string_value=*/true});
     } else if (e.subkey == crdt::kExpirySubkey) {
-      // Of the string and the expiry entry, only the later one applies to later instances.
+      // The string entry sorts first, so it is already known. Only the later of the two entries
+      // keeps its full horizon; the earlier one covers no instance after its own timestamp.
       const bool is_later = string_.hlc < payload.hlc;
       expiry_ = {.exists = true,
                  .is_open = is_later && !payload.is_tombstone && payload.expires_at_ms != 0,
@@ -88,7 +90,8 @@ Hlc KeyView::next_cutoff() const {
   if (!string_.exists || !is_obsolete(Type::kString, string_.hlc)) return obsolete_before();
   // The string is obsolete, and the new expiration time must not revive it or its subtotals.
   Hlc cutoff = std::max(obsolete_before(), just_after(string_.hlc));
-  // The string's expiration time does not apply to sets and hashes, so those are spared.
+  // Subtotals of the expired string may be in transit, so the cutoff rises toward its horizon. That
+  // stops at the oldest instance that is not obsolete, such as a set that was created concurrently.
   Hlc expired_before = has_passed(string_.expires_at_ms) ? string_.horizon : Hlc{};
   for (const Instance& each : instances_) {
     if (is_obsolete(each.type, each.created)) {
@@ -142,7 +145,7 @@ std::optional<Value> KeyView::member(std::string_view member) const {
   std::span<const KeyEntry> entries = entries_with_prefix(state_, member);
   const crdt::Payload* latest = nullptr;
   if (!entries.empty() && entries[0].subkey == member) {
-    // Dots are ascending, so the highest one wins a tie.
+    // The latest value wins. Dots are ascending, so the highest one wins a tie.
     for (const crdt::LiveDot& live : entries[0].entry->live) {
       if (!is_obsolete(type, live.payload.instance) && (!latest || latest->hlc <= live.payload.hlc))
         latest = &live.payload;
@@ -204,10 +207,12 @@ bool KeyView::is_string_needed() const {
 
 bool KeyView::can_drop_string() const {
   if (!string_.exists || is_string_needed()) return false;
-  // A tombstone can go. A value must have expired by its own TTL, with no later EXPIRE or PERSIST.
+  // A tombstone can go. A value must have expired by its own TTL, with no later EXPIRE or PERSIST;
+  // otherwise a purge removes it (R5).
   return !string_.has_value || (has_passed(string_.expires_at_ms) && !expiry_applies_to_string());
 }
 
+// A pending entry stays, or this owner could create an instance that expires only on the others.
 bool KeyView::can_drop_expiry() const {
   return is_expiry_unused() && (!expiry_.is_open || has_passed(expiry_.expires_at_ms));
 }
@@ -232,7 +237,7 @@ std::optional<Hlc> KeyView::due_time() const {
     }
     if (const uint64_t expiry_ms = expiry_of(each.type, each.created); expiry_ms != 0)
       lower_to(Hlc::from_ms(expiry_ms));
-    // Of two types, one is hidden from the creation of the later instance.
+    // In a type conflict, the loser is garbage from the creation of the later instance.
     if (previous && previous->type != each.type)
       lower_to(std::max(previous->created, each.created));
     previous = &each;

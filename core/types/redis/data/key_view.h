@@ -4,14 +4,16 @@
 // summary that counts the members. A subtotal holds one replica's increments of a value.
 //
 // Overwriting or expiring a large set does not rewrite its members. Instead, each lifetime of a key
-// is an instance, identified by its creation timestamp, and every entry records its instance. An
-// instance that was overwritten or has expired is obsolete, and its entries are invisible.
+// is an instance, identified by its creation timestamp. Members and subtotals record their
+// instance, and that of the string entry, which SET writes, is its own timestamp. An instance that
+// was overwritten or has expired is obsolete, and its entries are invisible.
 //
 // EXPIRE and PERSIST write the expiry entry. Besides the expiration time, it stores a cutoff
 // timestamp. Instances before the cutoff stay obsolete, so a later EXPIRE cannot revive them.
 //
 // Replicas that create a key concurrently start different instances. An expiration time therefore
-// applies to all instances before its horizon, which is that time or the key's deletion.
+// applies to all instances before its horizon, which is that time or an earlier deletion of the
+// key. The expiration time in the string entry applies only to strings.
 #pragma once
 
 #include <algorithm>
@@ -44,7 +46,7 @@ class Value {
 class KeyView {
  public:
   // `state` must hold the whole header, and outlive the view. The type, instance, size and expiry
-  // are computed here, but values and members are read from `state` on each call.
+  // are fixed at construction, but values and members are read from `state` on each call.
   KeyView(const KeyState& state, uint64_t now_ms);
   // Returns a view in which only expiration times before `stable_time` have passed. The stable time
   // is the timestamp up to which this replica has merged the mutations of all owners.
@@ -64,7 +66,8 @@ class KeyView {
   // Returns nullopt unless the key is a string.
   std::optional<Value> string() const;
   // Returns the value of a hash field, an empty value for a set element, or nullopt if the member
-  // is absent. `member` is a member_subkey(), and the member's entries must be loaded.
+  // is absent. `member` is a member_subkey(), and the member's entries must be loaded. The caller
+  // must check the type of the key.
   std::optional<Value> member(std::string_view member) const;
   // Returns the time at which a hash field was added, or nullopt if it is absent (R10).
   std::optional<Hlc> added_at(std::string_view field) const;
@@ -102,7 +105,8 @@ class KeyView {
   // deleted by a mutation before it can be dropped (R5). Use at_stable_time() here too.
   bool is_expiry_abandoned() const;
   // Returns the earliest time at which one of the key's entries can be garbage-collected, or
-  // nullopt if there is none. The result does not depend on the view's time.
+  // nullopt. Reset subtotals have their own due times and do not count. The result does not depend
+  // on the view's time.
   std::optional<Hlc> due_time() const;
 
  private:
@@ -110,12 +114,12 @@ class KeyView {
     bool exists = false;
     bool has_value = false;  // false for a tombstone
     Hlc hlc;
-    Hlc horizon;  // `expires_at_ms` applies to the string instances from `hlc` up to this one
+    Hlc horizon;  // `expires_at_ms` applies to the string instances in [hlc, horizon)
     uint64_t expires_at_ms = 0;
   };
   struct ExpiryEntry {
     bool exists = false;
-    bool is_open = false;  // the expiration time is in force, and applies to new instances too
+    bool is_open = false;  // has a time, passed or not, that no later SET or deletion has ended
     Hlc hlc;
     Hlc horizon;  // `expires_at_ms` applies to the instances before this one
     Hlc cutoff;

@@ -21,8 +21,8 @@ uint64_t live_members(const KeyView& key) {
   return count;
 }
 
-// A sample starts at the random subkey `begin` and wraps around. Its limit includes kSampleSlack
-// spare members. If the key is small enough, it is read whole instead.
+// A sample starts at the random subkey `begin` and wraps around; the last fetch runs first. Its
+// limit includes kSampleSlack spare members. If it needs every member, the range is read in order.
 void plan_sample(const Selection& selection, const KeyView& key, MemberPlan& plan) {
   const bool needs_all = key.size() + kSampleSlack <= selection.limit;
   Fetch all{.begin = std::string(members_begin(key.type())),
@@ -41,17 +41,18 @@ void plan_sample(const Selection& selection, const KeyView& key, MemberPlan& pla
 }
 
 // `step` is the number of members that one step of a mutation may change. The tag in `begin` gives
-// the type that a page or sample asks for; if the key has another type, nothing is read.
+// the type that a page or sample asks for; if the key has another type, nothing is read. A subtotal
+// is an entry with one replica's HINCRBY amounts for a field.
 void plan_scan(const Selection& selection, const KeyView& key, uint64_t step, MemberPlan& plan) {
   const std::string& begin = selection.begin;
-  if (is_header(begin) || begin >= kMembersEnd) return;
+  if (is_header(begin) || begin >= kMembersEnd) return;  // outside the range of the members
   const Type type = type_of(begin);
   const std::string all_end(kMembersEnd);
   const bool is_deletion = selection.scan == MemberScan::kDeletion;
   const Hlc since = key.obsolete_before();
   if (is_deletion && selection.limit == 0) {
-    // One step of a DEL that may take several. It covers members of any type (Type::kNone), and
-    // expired ones too, because only replaced instances are permanently obsolete.
+    // The limit 0 marks one step of a deletion that may take several. It covers members of any type
+    // (Type::kNone), and expired ones too, which a concurrent change of the TTL could revive.
     if (key.has_members_since(Type::kNone, key.replaced_before()))
       plan.fetches.push_back({.begin = begin,
                               .end = all_end,
@@ -59,7 +60,8 @@ void plan_scan(const Selection& selection, const KeyView& key, uint64_t step, Me
                               .since = key.replaced_before(),
                               .skips_removed = true});
   } else if (is_deletion || selection.scan == MemberScan::kAllTypes) {
-    // A transaction or script needs all members at once. Garbage does not count toward the limit.
+    // A transaction or script needs all members at once, and a deletion in it must fit into one
+    // step. Obsolete members do not count toward the limit.
     plan.exceeds_limit = live_members(key) > (is_deletion ? step : selection.limit);
     if (plan.exceeds_limit || !key.has_members_since(Type::kNone, since)) return;
     plan.fetches.push_back({.begin = begin, .end = all_end, .since = since, .skips_removed = true});
@@ -71,7 +73,8 @@ void plan_scan(const Selection& selection, const KeyView& key, uint64_t step, Me
     const bool is_ordered = type == Type::kHash && key.size() <= kMaxOrderedFields;
     plan.fetches.push_back({begin, std::string(members_end(type)),
                             is_ordered ? kMaxPageMembers : selection.limit, since});
-    // Reset subtotals are in no row of the summary, and may lie outside the range.
+    // The range covers the key if it starts at the first hash position and no other type is stored.
+    // Subtotals that a removal has reset are in no row of the summary, and may lie outside it.
     plan.covers_all_members =
         position_of(begin) == 0 && key.summary().field_subtotals == 0 &&
         std::ranges::all_of(key.summary().rows, [&](const auto& row) { return row.type == type; });
@@ -79,8 +82,9 @@ void plan_scan(const Selection& selection, const KeyView& key, uint64_t step, Me
 }
 
 // Fetches a page of members if some are obsolete at the stable time, up to which all writes are
-// merged, or if concurrent writes gave the key several types. The newest type wins, and the removal
-// of the others must name one of its entries (R5), so that entry is fetched too.
+// merged, or at a later `purge_time`. It also does so if concurrent writes gave the key several
+// types. The newest type wins, and the removal of the others is replicated with one of its entries
+// (R5). That entry is fetched too, unless it is a string and thus in the header.
 void plan_purge(const Selection& selection, const KeyView& key, const MemberContext& context,
                 MemberPlan& plan) {
   const Hlc before =
@@ -103,7 +107,8 @@ void plan_purge(const Selection& selection, const KeyView& key, const MemberCont
 }  // namespace
 
 MemberPlan plan_members(const Selection& selection, const MemberContext& context) {
-  // The summary does not count the entries of removed members.
+  // The entry of a removed member can remain for a while, and the summary does not count it. Only
+  // without such entries can the summary show that a plan covers all members.
   if (context.has_no_removed_entries && Summary::stored_in(*context.header) == Summary{})
     return {.covers_all_members = true};
   MemberPlan plan;

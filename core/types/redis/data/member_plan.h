@@ -10,7 +10,7 @@
 
 namespace vordb::redis {
 
-// Implements DataType::plan_members().
+// Implements DataType::plan_members(). `context.header` must not be null.
 types::MemberPlan plan_members(const Selection& selection, const types::MemberContext& context);
 
 }  // namespace vordb::redis

@@ -38,8 +38,8 @@ struct Summary {
   // Computes the summary of `state`, which must hold all members.
   static Summary recount(const KeyState& state);
   // Sets or removes the summary entry of `state`, which must hold the whole header. The entry is
-  // stored, even without rows, unless the key has at most a string entry. Its absence thus shows
-  // that there is nothing else to load.
+  // stored, even without rows, unless the key has at most a string entry and removed members. Its
+  // absence thus shows that the string is the only data to load.
   void store_in(KeyState& state) const;
 
   // Adds or subtracts one member, given all its entries.

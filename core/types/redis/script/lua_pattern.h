@@ -24,7 +24,8 @@ class LuaPattern {
   // `allows_anchor` is false for gmatch, in which a leading '^' is an ordinary character.
   LuaPattern(std::string_view pattern, bool allows_anchor);
 
-  // Null unless the pattern is malformed, in which case find() must not be called.
+  // Null unless the pattern is malformed, in which case find() must not be called. Such a pattern
+  // fails when it is compiled, whereas Lua fails only when matching reaches the bad part.
   const char* error() const { return error_; }
   bool is_anchored() const { return is_anchored_; }
 
