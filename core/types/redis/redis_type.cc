@@ -239,10 +239,9 @@ class RedisType final : public DataType {
       if (edit.next_run || edit.error || edit.needs_purge) return edit;
       // Only scripts, transactions and SPOP are checked, the latter two only if they involve enough
       // bytes. The client's node has split other commands by size, and DEL is limited to a page.
-      const bool may_exceed_dot =
-          program.has(redis::Command::kScript) ||
-          ((program.is_transaction() || key.selection.scan == MemberScan::kSample) &&
-           key.member_bytes + mutation.value.size() > kMaxDotBytes);
+      const bool may_exceed_dot = program.has(redis::Command::kScript) ||
+                                  program.is_transaction() ||
+                                  key.selection.scan == MemberScan::kSample;
       if (!result || (may_exceed_dot && exceeds_dot_size(editor))) {
         edit.error = redis::too_large_error();
         return edit;
