@@ -363,7 +363,7 @@ void Writer::wait_for_owner(OpId op) {
 void Writer::send_mutation(OpId op) {
   // The node may have stopped accepting writes since it admitted the request.
   if (turn.service != ServiceLevel::kNormal) {
-    return fail(op, rejected(ErrorCode::kNotReady, "the node is joining another cluster",
+    return fail(op, rejected(ErrorCode::kNotReady, "the node has stopped accepting writes",
                              "retry on another node"));
   }
   RequestState& pending = state_of(op);
