@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <string>
 
+#include "proto/peer.pb.h"
 #include "sim/replay/recorded_run_test.h"
 #include "sim/scenario/scenario_file_test.h"
 
@@ -69,12 +70,15 @@ TEST_CASE("debugger: reports the input, changes and causes of an event") {
 }
 
 // Advances from `event` until a peer message is in flight, and returns that message.
+// Finds a delta, whose loss has consequences. The digest of a message's event is its type.
 Debugger::PendingEvent go_to_message(Debugger& debugger, uint64_t event) {
   for (;; ++event) {
     debugger.go_to(event);
     REQUIRE_FALSE(debugger.has_ended());
     for (Debugger::PendingEvent& pending : debugger.pending_events()) {
-      if (pending.event.kind == EventKind::kPeerMessage) return std::move(pending);
+      if (pending.event.kind == EventKind::kPeerMessage &&
+          pending.event.digest == pb::PeerMessage::kDelta)
+        return std::move(pending);
     }
   }
 }
