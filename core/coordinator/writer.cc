@@ -59,7 +59,8 @@ bool is_entry_present(BucketType type, const KeyState& state, const std::string&
 }
 
 // Returns the entries that the reply depends on, but that the mutation's delta may not replicate.
-// For a no-op, these are all entries that it acts on. A program has none.
+// For a no-op, these are all entries that it acts on. A program has none. Unlike in
+// dependencies(), an empty result means that nothing is written back.
 std::vector<std::string> unmodified_subkeys(const RequestState& pending, const Turn& turn) {
   const QuorumState& quorum = *pending.quorum;
   if (quorum.is_applied()) return quorum.write->write_back_always;
@@ -95,8 +96,8 @@ Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint
   quorum.read = read_for_mutation(mutation, bucket, turn);
   if (!types::data_type(bucket).layout().is_single_entry() &&
       mutation.operation == Operation::kDelete) {
-    // If nothing is left to delete, W owners must agree on that. W owners are read, because an
-    // owner that has removed an entry no longer knows its subkey.
+    // A deletion that finds nothing must still write the earlier removals back to W owners. The
+    // mutator may have forgotten the removed subkeys, so W owners are read to learn them.
     quorum.responses_needed = std::max(quorum.responses_needed, bucket.config.write_quorum);
   }
   return box;
@@ -110,7 +111,7 @@ uint8_t delegate_quorums(const Bucket& bucket, uint8_t w, KeyMutation& mutation,
   mutation.quorums =
       is_strict(bucket) && !is_sole ? owner_quorums(bucket, /*r=*/0) : OwnerQuorums{};
   if (mutation.quorums.write == 0) return w;
-  pending.quorum_bucket = 0;  // the executor adopts raised quorums itself
+  pending.quorum_bucket = 0;  // the mutator follows later increases of the bucket's quorums
   return 1;
 }
 
@@ -171,7 +172,7 @@ void Writer::start(AdmittedRequest&& request, const Bucket& bucket) {
       needs_home(request)
           ? turn.configuration.home(mutation.placement, turn.site.id).node == turn.node
           : any_owner && !should_avoid_local(mutation.placement);
-  // The read quorum that precedes the mutation, obtained here or by the executor. 0: none.
+  // The read quorum that precedes the mutation, obtained here or by the mutator. 0: none.
   const uint8_t r = read_first ? bucket.config.read_quorum : mutation.quorums.read;
   if (w == 1 && r == 0 && !is_large && is_local && is_local_quorum(mutation.placement, turn)) {
     mutation.timeout_ms = pending.apply_timeout_ms(turn);
@@ -472,7 +473,8 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
   if (!(can_retry || is_flushed) || is_late) return fail(op, std::move(error));
   quorum.error = std::move(error);
   quorum.stage = Stage::kWaiting;
-  // Redis: a new problem of the owner changes the choice at once. Otherwise wait for the next tick.
+  // Redis: if the rejection reveals that the owner has failed or is stale, choose another now.
+  // Otherwise retry at the next tick.
   if (quorum.home.is_required()) {
     if (!quorum.home.record_rejection(quorum.sets, quorum.write->mutator, *quorum.error))
       return wait_for_owner(op);
@@ -506,6 +508,7 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
       pending.quorum =
           plan_mutation(std::move(*reply.mutation), *bucket, /*w=*/1, /*read_first=*/false, turn);
       pending.raise_quorums(turn.configuration);
+      // HomeRoute needs the rejecting owner. Other mutations choose their mutator anew.
       if (pending.quorum->home.is_required()) pending.quorum->write->mutator = turn.node;
       reply.mutation = {};
       return handle_rejection(std::move(reply));

@@ -20,8 +20,8 @@ namespace vordb::types {
 
 // The facts about a type that the vnode and the coordinator need.
 struct Layout {
-  // The subkey of the only header entry that a key without a summary can have, which a point read
-  // loads. Nullopt if there may be several.
+  // A key that currently stores no summary has at most this header entry, so one lookup loads its
+  // header. Nullopt if it may have several, as a counter does.
   std::optional<std::string_view> main_entry = {};
   std::string_view header_end;  // the exclusive upper bound of the header's subkeys
   std::string_view members_end =
@@ -39,8 +39,7 @@ struct Layout {
 
 // Returns the prefix that the entries of a Redis member share. Any other subkey is returned as is.
 std::string_view member_of(std::string_view subkey);
-// Returns the subkey at which the next page starts if a page has reached this entry. Redis members
-// with the same hash are on the same page, so that the hash can serve as a cursor.
+// Returns the subkey at which the next page starts if a page has reached this entry. The subkey of a Redis member begins with a hash of its name. Members with the same hash are on the same page, so that it can serve as a cursor.
 std::string page_end_after(std::string_view subkey);
 
 // A planned read of one entry, or of the subkeys in [begin, end).
@@ -48,12 +47,14 @@ struct Fetch {
   std::string begin;
   std::string end = {};  // empty for one entry
   uint64_t limit = 0;    // the number of members still wanted; 0: all
-  Hlc since = {};        // Redis: skips the entries of the key's lifetimes that began earlier
+  // Redis: skips the entries of instances that were created earlier. An instance of a key lasts
+  // until it is overwritten or deleted, or expires.
+  Hlc since = {};
   // If not 0, the fetch picks existing members, as for SPOP, rather than reading a page. It may
-  // stop this many short of `limit` to save memory. The next fetch inherits the rest of `limit`.
+  // stop this many short of `limit` to save memory. A sample starts at a random subkey; a second fetch wraps around, and gets the rest of `limit`.
   uint32_t sample_slack = 0;
   bool skips_removed = false;  // whether removed entries and reset counters are skipped
-  bool is_skipping = false;    // the last read found no member, so the next uses a full page
+  bool is_skipping = false;    // the last read found no wanted member, so the next ignores `limit`
 
   bool is_sample() const { return sample_slack != 0; }
   VORDB_FIELDS(Fetch, begin, end, limit, since, sample_slack, skips_removed, is_skipping)
@@ -65,7 +66,9 @@ struct MemberPlan {
   // Whether the key has no other members than those in the ranges of `fetches`, so that the loader
   // may cache a complete result as the whole key.
   bool covers_all_members = false;
-  bool exceeds_limit = false;  // too many members: the scan is omitted, and reported as incomplete
+  // All members were requested at once, but there are more than Selection::limit, or than one step
+  // of a deletion removes. No range is fetched, and the load is reported as incomplete.
+  bool exceeds_limit = false;
 };
 
 }  // namespace vordb::types

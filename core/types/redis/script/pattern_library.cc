@@ -1,4 +1,5 @@
 // string.find, match, gmatch and gsub (Lua 5.1 Reference Manual, section 5.4), on LuaPattern.
+// Lua's own versions cannot be interrupted. Charges estimate the work in Lua instructions.
 #include <algorithm>
 #include <cstring>
 #include <string>

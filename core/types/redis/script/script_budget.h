@@ -31,7 +31,8 @@ class ScriptBudget {
   bool reserve_cpu(uint64_t worst_case_us);
   // Aborts the script, unless it already is. `error` is the Redis error, without the leading '-'.
   void abort(std::string error);
-  // Lowers the limit to `instructions` from now.
+  // Lowers the limit to `instructions` from now. This bounds a run that will be repeated, and
+  // continues only to find the members that it needs, so the error does not name this limit.
   void limit_remaining(uint64_t instructions);
 
   bool is_aborted() const { return !error_.empty(); }

@@ -131,6 +131,16 @@ TEST_CASE("script: the replaced library functions return the results of the orig
   CHECK(evaluate(R"(return cjson.encode('a"\1/b'))") == "$14\r\n\"a\\\"\\u0001\\/b\"\r\n");
 }
 
+TEST_CASE("script: opening a library again does not restore its unsafe functions") {
+  for (const char* name : {"bit", "math", "table"}) {
+    CHECK(evaluate(concat({"local name, before = '", name,
+                           "', {} local first = _G[name] for k, f in pairs(first) do before[k] = f "
+                           "end _G[name] = nil local second = _G[name] for k, f in pairs(first) do "
+                           "if before[k] ~= f or not second[k] then return k end end return 1"})) ==
+          ":1\r\n");
+  }
+}
+
 TEST_CASE("script: the order of keys that are tables does not depend on the arena's address") {
   const char* const source =
       "local t, order = {}, {} for i = 1, 100 do t[{}] = i end "

@@ -195,6 +195,7 @@ int64_t check_wide_int(lua_State* lua, int index) {
   return std::isnan(number) ? 0 : int64_t(std::clamp(number, -0x1p53, 0x1p53));
 }
 
+// Lua's version uses the process-wide rand(). This one depends only on the run's seed.
 int random_number(lua_State* lua) {
   const uint64_t bits = split_mix(Sandbox::of(lua).random_state);
   const int arguments = lua_gettop(lua);
@@ -235,6 +236,10 @@ void open_library(lua_State* lua, const char* name, lua_CFunction open) {
   lua_pushvalue(lua, -2);
   lua_rawset(lua, LUA_GLOBALSINDEX);
   if (!open) return;
+  // A script can delete the variable, and so open the library again. Lua would then put the
+  // original functions back into the first table, which it remembers here.
+  lua_newtable(lua);
+  lua_setfield(lua, LUA_REGISTRYINDEX, "_LOADED");
   lua_pushcfunction(lua, open);
   lua_call(lua, 0, 0);
 }
@@ -264,7 +269,9 @@ int read_undefined_global(lua_State* lua) {
   return 1;
 }
 
-int create_global(lua_State* lua) { return luaL_error(lua, "Attempt to modify a readonly table"); }
+int reject_new_global(lua_State* lua) {
+  return luaL_error(lua, "Attempt to modify a readonly table");
+}
 
 }  // namespace
 
@@ -286,8 +293,8 @@ void open_libraries(lua_State* lua) {
   lua_pop(lua, 1);
 
   lua_newtable(lua);
-  set_functions(lua, {{"__index", read_undefined_global}, {"__newindex", create_global}});
-  lua_pushboolean(lua, 0);
+  set_functions(lua, {{"__index", read_undefined_global}, {"__newindex", reject_new_global}});
+  lua_pushboolean(lua, 0);  // hides the metatable, so that a script cannot remove these guards
   lua_setfield(lua, -2, "__metatable");
   lua_setmetatable(lua, -2);
   lua_pop(lua, 1);
