@@ -1,6 +1,7 @@
 // The checks that a request must pass before it is sent to any replica. Each check_ function
-// returns the error for the client, or nullopt if the request may proceed. A causal token (`context`) is the
-// signed record of the writes that a client has seen, which it may send with a request.
+// returns the error for the client, or nullopt if the request may proceed. A causal token
+// (`context`) is the signed record of the writes that a client has seen, which it may send with a
+// request.
 #pragma once
 
 #include <memory>
@@ -46,7 +47,8 @@ std::optional<ClientError> check_quorum(const ClientRequest& request, const Buck
 // are enough members but too few owners, the request waits for a move that adds them.
 std::optional<ClientError> check_replica_count(unsigned needed, const OwnerSets& sets,
                                                const Turn& turn);
-// Checks the size of the elements, the expiration time, the causal token and the quorum of a mutation.
+// Checks the size of the elements, the expiration time, the causal token and the quorum of a
+// mutation.
 std::optional<ClientError> check_mutation(const ClientRequest& request, const Bucket& bucket,
                                           const KeyMutation& mutation, const Turn& turn);
 // Verifies the request's causal context, if it has one, and stores it in `causal_context`.

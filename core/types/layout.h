@@ -39,7 +39,9 @@ struct Layout {
 
 // Returns the prefix that the entries of a Redis member share. Any other subkey is returned as is.
 std::string_view member_of(std::string_view subkey);
-// Returns the subkey at which the next page starts if a page has reached this entry. The subkey of a Redis member begins with a hash of its name. Members with the same hash are on the same page, so that it can serve as a cursor.
+// Returns the subkey at which the next page starts if a page has reached this entry. The subkey of
+// a Redis member begins with a hash of its name. Members with the same hash are on the same page,
+// so that it can serve as a cursor.
 std::string page_end_after(std::string_view subkey);
 
 // A planned read of one entry, or of the subkeys in [begin, end).
@@ -51,7 +53,8 @@ struct Fetch {
   // until it is overwritten or deleted, or expires.
   Hlc since = {};
   // If not 0, the fetch picks existing members, as for SPOP, rather than reading a page. It may
-  // stop this many short of `limit` to save memory. A sample starts at a random subkey; a second fetch wraps around, and gets the rest of `limit`.
+  // stop this many short of `limit` to save memory. A sample starts at a random subkey; a second
+  // fetch wraps around, and gets the rest of `limit`.
   uint32_t sample_slack = 0;
   bool skips_removed = false;  // whether removed entries and reset counters are skipped
   bool is_skipping = false;    // the last read found no wanted member, so the next ignores `limit`
