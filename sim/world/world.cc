@@ -827,8 +827,9 @@ void World::enter_phase(Phase phase) {
     for (const SimNode* node : serving_nodes()) nodes.push_back(node->number());
     calls = workload_.audit_calls(nodes);
     open_loop_.audit(*this, findings_);
-    redis_load_.begin_audit(*this, is_single_node() && faults_->was_corrupt_since(now_us_),
-                            findings_);
+    const bool has_no_intact_copy = is_single_node() && faults_->was_corrupt_since(now_us_);
+    redis_load_.begin_audit(*this, has_no_intact_copy, findings_);
+    if (has_no_intact_copy) backup_drill_.excuse();
     backup_drill_.begin_audit(!has_lasting_problem() && !faults_->was_corrupt_since(now_us_));
     check_loss_report();
   } else if (phase == Phase::kProbe) {
