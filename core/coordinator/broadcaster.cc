@@ -20,10 +20,10 @@ constexpr uint64_t kQueryRetryUs = 200'000;
 // The time for which a process may be unavailable or removed before it is reported as failed. It
 // allows for a broken connection to reopen, and for a node that has left to end its stream.
 constexpr uint32_t kMaxAbsentTicks = 2'000 / kTickMs;
-// Per shard. Each member's response can have 8 MB.
+// Per shard. It bounds the memory for responses, each of which can have 8 MB.
 constexpr size_t kMaxQueriesInFlight = 4;
-// Per sender. Until this node has accepted a process of the sender, the shard passes on messages
-// from any, so those of an earlier process can arrive after those of its successor.
+// Per sender. Until this node has accepted a process of the sender, Shard::Impl::rejection_reason()
+// admits messages from any, so those of an earlier process can arrive after those of its successor.
 constexpr size_t kRememberedStreams = 4;
 
 uint64_t stream_bytes(const std::string& command) {
@@ -51,7 +51,7 @@ void finish_broadcast(ClientId client, std::vector<std::string> responses, Turn&
   turn.env.network.reply(client, std::move(reply));
 }
 
-// The subscribers cannot know whether the process has published anything that they have missed.
+// Reports a loss to the driver, because the process may have published something that never came.
 void report_failed_process(NodeNumber node, Turn& turn) {
   turn.env.network.deliver_broadcast({.from = node, .follows_loss = true});
 }
@@ -127,7 +127,7 @@ Broadcast Broadcaster::stream_position(const Turn& turn) const {
           .previous_age_us = turn.env.clock.monotonic_us() - last_publication_us_};
 }
 
-// An empty publication requests an acknowledgement, and reveals the loss of the last ones.
+// The probe's offset also reveals the loss of the last publications, which no later one would.
 void Broadcaster::probe(NodeNumber node, Turn& turn) const {
   Broadcast message = stream_position(turn);
   message.wants_ack = true;
@@ -158,7 +158,7 @@ bool Broadcaster::must_wait(NodeNumber node, const Turn& turn) {
   // A confirmed member that is unreachable has lost its connection, so waiting would not help.
   if (progress.is_confirmed && !is_reachable(node, turn)) return false;
   if (is_ready && has_room(node, turn)) return false;
-  // A slow link to another site must not delay the publisher. Its subscribers learn of the loss.
+  // A slow link to another site must not delay the publisher. That member later detects the loss.
   // Any other wait lasts until the publication's deadline has passed and the member is silent.
   const bool is_slow_link = is_ready && turn.configuration.site_of(node) != turn.site.id;
   progress.is_stalled =
@@ -292,7 +292,6 @@ void Broadcaster::receive(BroadcastReply&& reply, Turn& turn) {
 
 // ---- receiving
 
-// Reports a loss for each replaced process that may have published and has not ended its stream.
 void Broadcaster::check_processes(Turn& turn) {
   if (!turn.endpoints) return;
   for (const auto& [node, endpoint] : *turn.endpoints) {

@@ -4,12 +4,16 @@
 //
 // A *publication* is delivered at most once, in order, and gets no response. The publications of
 // one process form a *stream*, in which each has a byte offset. A receiver detects a loss by a
-// skipped offset. Shard 0 sends the stream, so that the publishers on all shards share one window.
-// A process ends its stream before it exits. If it fails instead, its last publications may be lost
-// without a trace, so receivers report a loss to their driver. Publishers may wait for a member
-// whose window is full, or that is *busy*: its inbox of received publications is over its limit. A
-// starting member discards all broadcasts. One that has *accepted* a process of this node, in the
-// membership handshake, discards those of any other (Shard::Impl::rejection_reason()).
+// skipped offset. A *probe* is an empty publication that carries the offset and requests an
+// acknowledgement. A process ends its stream before it exits. If it fails instead, its last
+// publications may be lost without a trace, so receivers report a loss to their driver.
+//
+// A member's *window* limits the unacknowledged bytes that it is sent. Shard 0 sends the stream, so
+// that all shards share these windows. Publishers may wait for a member whose window is full, or
+// that is *busy*: its inbox of received publications is over its limit. They may also wait for its
+// first acknowledgement, because a member discards broadcasts while it is starting, or has
+// *accepted* another process of this node in the membership handshake.
+//
 // A *query* is repeated until all available members have responded, or until it times out.
 #pragma once
 
@@ -32,12 +36,17 @@ class Broadcaster {
   Broadcaster(uint16_t shard, uint64_t id) : shard_(shard), stream_(id), next_query_(id) {}
 
   // Handles Operation::kRedisBroadcast. With `all_replicas`, the request is a query, and the
-  // reply's `items` are the responses.
+  // reply's `items` are the responses, even after a timeout. A publisher gets its reply on sending.
   void submit(ClientRequest&& request, Turn& turn);
+  // Handles a member's publication, probe or query, a publication from another shard, or the
+  // driver's exit request (`client` with `is_last`), whose reply means that the node may exit.
   void receive(Broadcast&& message, Turn& turn);
+  // Handles a member's acknowledgement or response to a query, shard 0's result for a publication
+  // (`client`), or the driver's report of whether this node is busy (`from` is 0, no `client`).
   void receive(BroadcastReply&& reply, Turn& turn);
   void tick(Turn& turn);
-  // Call on shard 0 when Turn::endpoints changes.
+  // Resets the state of each member that has a new process, and reports a loss if the old one may
+  // have published and has not ended its stream. Call on shard 0 when Turn::endpoints changes.
   void check_processes(Turn& turn);
 
   size_t unfinished_requests() const {
@@ -64,11 +73,14 @@ class Broadcaster {
   };
   // The current process of another member.
   struct Process {
-    uint64_t start_id = 0;
-    bool was_available = false;  // or was removed: it may have published to this node
-    bool was_member = false;     // at the last tick
-    bool has_ended = false;      // its stream
-    uint32_t absent_ticks = 0;   // ticks are not counted while this node is paused
+    uint64_t start_id = 0;  // the random ID of the process; 0: not known yet
+    // Whether it may have published to this node, so that its failure is a loss. Set once it is
+    // seen as available, sends a publication or probe, or is removed from the cluster.
+    bool was_available = false;
+    bool was_member = false;  // at the last tick
+    bool has_ended = false;   // the end of its stream has arrived
+    // Its time as unavailable or removed, in ticks so that a pause of this node does not count.
+    uint32_t absent_ticks = 0;
     VORDB_FIELDS(Process, start_id, was_available, was_member, has_ended, absent_ticks)
   };
   // The end of this node's stream. `informed` holds the members that have acknowledged it.
@@ -80,8 +92,8 @@ class Broadcaster {
   struct Request {
     ClientId client = 0;
     std::string command;
-    uint64_t deadline_us = 0;
-    uint16_t shard = 0;  // the client's
+    uint64_t deadline_us = 0;  // of a query, or of a publication's wait for silent members
+    uint16_t shard = 0;        // the client's
     VORDB_FIELDS(Request, client, command, deadline_us, shard)
   };
   struct Query {
@@ -116,9 +128,9 @@ class Broadcaster {
   uint64_t offset_ = 0;  // of the next publication
   uint64_t last_publication_us_ = 0;
   std::map<NodeNumber, Receiver> receivers_;
-  std::deque<Request> waiting_;  // publications that wait for room; at most one per connection
+  std::deque<Request> waiting_;  // publications not yet sent; at most one per connection
   bool is_exiting_ = false;
-  std::optional<ClientId> exit_client_;  // waits until the members know the end
+  std::optional<ClientId> exit_client_;  // the driver's exit request, until its reply
   std::optional<End> end_;               // set while the node is exiting or has left its cluster
   uint64_t next_query_ = 0;
   std::map<uint64_t, Query> queries_;

@@ -1,7 +1,6 @@
 // The base class of the coordinator's components, such as Reader and Writer (see coordinator.h). A
 // component is created on the stack for one call. It advances a request, whose progress is in a
-// RequestState that it finds by the request's operation ID. Outcome kUnknown tells the client that
-// its mutation may have been applied.
+// RequestState that it finds by the request's operation ID.
 #pragma once
 
 #include <cstdint>
@@ -43,17 +42,19 @@ struct Component {
   Turn& turn;  // this turn's environment, configuration and options
 
   // ---- for a request that has no operation ID yet
-  // Both return the initial state of the request, whose timeout begins now.
+  // Both return the initial state of the request, whose timeout begins now. The second is for a
+  // request on one key. Inserting the state into `shared.requests` assigns the ID.
   RequestState make_pending(const AdmittedRequest& request) const;
   RequestState make_key_state(const AdmittedRequest& request, const Bucket& bucket,
                               PlacementId placement) const;
+  // Both end the request: they send its reply and release its locks.
   void respond(const AdmittedRequest& request, ClientReply&& reply);
   void reject(const AdmittedRequest& request, ClientError error);
 
   // ---- for a request in flight. Its ID and references to its state become invalid when it ends
   // or gets a new ID.
   RequestState& state_of(OpId op) const { return *shared.requests.find(op); }
-  QuorumState& quorum_of(OpId op) const { return *state_of(op).quorum; }
+  QuorumState& quorum_of(OpId op) const { return *state_of(op).quorum; }  // requests on one key
   // Gives the request a new ID and returns it, so that responses to the old ID are ignored.
   OpId renew_id(OpId op);
   // Suspends the request, under a new ID, until `bytes` are reserved for it in the budget for large
@@ -61,7 +62,8 @@ struct Component {
   void wait_for_bytes(OpId op, uint64_t bytes);
   // Removes the request, updates the load statistics, and passes the reply to the Responder.
   void finish(OpId op, ClientReply&& reply);
-  // Finishes with an error. It becomes kUnknown if the request's mutation was applied or resent.
+  // Finishes with an error. If the request's mutation was applied or resent, the error's outcome
+  // becomes kUnknown, which tells the client that the mutation may have taken effect.
   void fail(OpId op, ClientError error);
 
   // Whether other owners are preferred: the local vnode has just rejected a write, or is stalled.

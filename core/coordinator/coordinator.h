@@ -54,8 +54,8 @@ class Coordinator {
   // Starts or queues a client request. The reply is delivered through Network::reply().
   void submit(ClientRequest&& request, Turn& turn);
   // Whether a request that was waiting for admission, for locks (lock_table.h) or for a byte
-  // reservation can proceed. Each call to run_ready() runs one such request. A request's timeout
-  // begins once it has its locks.
+  // reservation can proceed. run_ready() requires this, and runs one such request. A request's
+  // timeout begins once it has its locks.
   bool has_ready() const {
     return shared_.transfers.can_grant() || shared_.responder.has_unblocked() ||
            (!admission().empty() && shared_.concurrency.has_capacity(shared_.requests.size()));
@@ -82,7 +82,7 @@ class Coordinator {
   ReceiverState state_for(const pb::PeerMessage& response) const;
   // Adapts the pending requests for one key to new owners, removed members and dropped buckets.
   void configuration_changed(Turn& turn);
-  // Call on shard 0 when a member has a new process.
+  // Call on shard 0 when a member has a new process, to detect lost pub/sub messages.
   void endpoints_changed(Turn& turn) { shared_.broadcaster.check_processes(turn); }
   // Sends retries, fails over to other replicas, and fails operations that have timed out.
   void tick(Turn& turn);

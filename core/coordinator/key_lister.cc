@@ -25,8 +25,8 @@ bool precedes_in_storage(const std::string& a, const std::string& b) {
   return a.size() != b.size() ? a.size() < b.size() : a < b;
 }
 
-// Each owner returns its first `limit` keys, or stops early. The first `limit` keys of their union
-// therefore have no gaps before the earliest stop.
+// Merges one owner's keys into the part. Each owner returns its first `limit` keys, or stops early.
+// The union may have gaps after `limit` keys or after the earliest stop, so it is cut off there.
 void add_keys(ListingPart& part, KeyListReply&& reply) {
   if (reply.keys != part.keys) {
     std::move(reply.keys.begin(), reply.keys.end(), std::back_inserter(part.keys));
@@ -182,6 +182,7 @@ void KeyLister::request_at_home(OpId op, const OwnerSets& sets, KeyList&& list) 
   if (to != 0) turn.outbox.push_back(to_owner(to, std::move(list), turn));
 }
 
+// With `all_replicas`, queries the owners that have not responded, unless the part can complete.
 void KeyLister::request_at_replicas(OpId op, const OwnerSets& sets, KeyList&& list) {
   ListingPart& part = *state_of(op).part;
   // An early retry would only add work for an owner that is slow.

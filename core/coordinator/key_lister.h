@@ -2,10 +2,11 @@
 // query for one partition is a part (ListingPart), and has an operation ID of its own. In a
 // multi-node cluster, several parts run concurrently.
 //
-// Each part reads from one owner, with failover to the next, or with `all_replicas` from all
-// reachable owners. In the latter case, a local replica lists the keys alone if the others report
-// the same vnode clock, much like the digest reads of Apache Cassandra. A Redis scan normally reads
-// from the *home*, the owner that executes the partition's Redis commands (state/home_route.h).
+// Each part reads from one owner, with failover to the next. For a Redis scan, that is normally the
+// *home*, the owner that executes the partition's Redis commands (state/home_route.h). With the
+// request's option `all_replicas`, which backups use, a part reads from all reachable owners. A
+// local replica then lists the keys alone if the others report the same vnode clock, and thus have
+// the same writes, much like the digest reads of Apache Cassandra.
 //
 // The work per page is bounded, so a page that is not the last one may be short or even empty.
 // Owners report how many deleted and expired keys they scanned (`skipped_keys`) and,
@@ -24,20 +25,23 @@ class KeyLister : Component {
 
   // Validates a request for one page, and starts its first parts.
   void list_keys(AdmittedRequest&& request);
-  // Sends or retries the query for one partition. `op` holds a ListingPart.
+  // Sends or retries the query for one partition. `op` is the part's ID.
   void request_part(OpId op);
   // Handles one owner's response to a part.
   void handle_list_reply(KeyListReply reply);
   // Cancels the remaining parts and sends `reply`, with the collected keys unless it is an error.
+  // `op` is the listing's ID.
   void end_listing(OpId op, ClientReply reply);
 
  private:
-  void request_next_parts(OpId op, std::string after);
+  void request_next_parts(OpId op, std::string after);  // `op` is the listing's ID
+  // In these four, `op` or `reply.op` is a part's ID.
   void request_at_home(OpId op, const OwnerSets& sets, KeyList&& list);
   void request_at_replicas(OpId op, const OwnerSets& sets, KeyList&& list);
   void merge_replica_reply(KeyListReply&& reply);
   bool try_complete_part(OpId op);  // returns true if the part is done, which may invalidate `op`
-  void collect_parts(OpId op);
+
+  void collect_parts(OpId op);  // `op` is the listing's ID
 };
 
 }  // namespace vordb::coordinator

@@ -79,7 +79,8 @@ std::optional<CachedKey> KeyRequests::find_cached(const ClientRequest& request,
   read.needs_members = needs_members;
   const bool local_suffices = is_sole_owner(read.placement, turn) ||
                               (!is_strict(bucket) && is_local_quorum(read.placement, turn));
-  // `all_replicas` needs every owner, and a causal context, which a cached Redis reply lacks.
+  // `all_replicas` needs every owner, so this node must be the only one. Its reply must also have a
+  // causal context, which a cached Redis reply lacks.
   if (request.all_replicas && !(read.wants_context && is_sole_owner(read.placement, turn)))
     return std::nullopt;
   read.needs_home = needs_home(request);

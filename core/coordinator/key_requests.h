@@ -16,12 +16,12 @@ class KeyRequests : Component {
  public:
   explicit KeyRequests(const Component& parent) : Component(parent) {}
 
-  // Serves a read of a whole key from the cache, if the local vnode may serve it alone. Returns
-  // false if the read must take the normal path.
+  // Responds from the cache if `request` reads a whole key and the local vnode may serve it alone.
+  // Returns false for any other request, which must take the normal path (admission, then locks).
   bool try_cached_read(const ClientRequest& request);
   // Returns the locks that order a request of any kind among those of its connection.
   LockRequest locks_for(const ClientRequest& request) const;
-  // Starts a read or a mutation.
+  // Starts a read or a mutation, or rejects it if it is invalid or its bucket is unusable.
   void access_key(AdmittedRequest&& request);
 
  private:

@@ -5,9 +5,10 @@
 // The node context (core/shard/node_context.h) records the writes that this node has shown to
 // clients on behalf of other nodes' replicas. A reply that shows such writes is held until the
 // key's shard has recorded them. That shard attaches the node context to later mutations that
-// depend on the key's state. A register needs only its timestamp. For a set or counter, an owner
-// that may lack writes rejects the mutation. The coordinator then reads the key from all owners
-// (the "read first"), has the result sent to the executing owner, and repeats the mutation.
+// depend on the key's state. A register's mutation only needs a later timestamp than those writes.
+// For a set or counter, an owner that may lack them rejects the mutation. The coordinator then
+// reads the key from all owners (the *read first*), has the result sent to the executing owner, and
+// repeats the mutation.
 #pragma once
 
 #include "core/coordinator/component.h"
@@ -18,14 +19,16 @@ class NodeContextTracker : Component {
  public:
   explicit NodeContextTracker(const Component& parent) : Component(parent) {}
 
-  // The observe_ functions record that the reply shows a write that the local replica may lack.
+  // These two record in QuorumState::observation that the reply shows writes that the local replica
+  // may lack: those of `entry`, or the request's own mutation, which another node has executed.
   void observe_entry(RequestState& pending, const crdt::Entry& entry);
   void observe_mutation(RequestState& pending);
   // Sends the mutation without the read, because the key is too large. If the mutation needs the
   // node context's writes, only an owner that already has them can then execute it.
   void abandon_read_first(OpId op);
-  // Continues the mutation with the responses so far, or fails it, and returns true. Returns false
-  // to wait: for healthy owners until the first retry, or for writes that a removal must observe.
+  // Call once a read first has a response from each owner set. Returns true if the mutation has
+  // continued or failed. Returns false if it must wait, either for the other healthy owners (only
+  // until the first retry), or for writes that a removal must observe.
   bool try_complete_read_first(OpId op);
 };
 

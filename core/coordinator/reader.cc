@@ -20,7 +20,7 @@ namespace vordb::coordinator {
 namespace {
 
 constexpr uint32_t kProbeElements = 100;  // page size for probe_set()
-// A read above this fraction of the node's byte budget first queries only the replicas it needs.
+// A read that reserves over 1/16 of the node's byte budget first queries only a minimal quorum.
 constexpr uint64_t kLargeReadDivisor = 16;
 
 const KeyState& or_absent(const std::shared_ptr<const KeyState>& state) {
@@ -32,7 +32,8 @@ std::string_view last_subkey(const KeyState& state) {
   return state.entries.empty() ? std::string_view() : state.entries.back().subkey;
 }
 
-// Returns the mutator, if any, and the best `candidates` that complete a quorum, or else all.
+// Returns the mutator, if any, and the best untried `candidates` that complete a quorum. Returns
+// all `candidates` if there are too few.
 OwnerMask minimal_quorum(const QuorumState& quorum, OwnerMask candidates, const Turn& turn) {
   OwnerMask chosen = quorum.sets.bit(quorum.mutator());
   while (!quorum.sets.has_quorum(chosen, quorum.responses_needed)) {
@@ -91,11 +92,12 @@ uint8_t Reader::plan_program(AdmittedRequest& request, const Bucket& bucket,
                    .plan_read(types::ReadQuery::of(read), turn.env.random)
                    .selection.member_count();
   read.quorums = owner_quorums(bucket, request.r);
-  // A read quorum of 1 is dropped for a sole owner, and for a backup with r = 1, which must work
-  // without W owners when only one replica is left.
+  // With a read quorum of at most 1, both quorums are dropped in two cases: a sole owner has nobody
+  // to wait for, and a backup with r = 1 must work without W owners when only one replica is left.
   if (read.quorums.read <= 1 &&
       (is_sole_owner(read.placement, turn) || (request.all_replicas && request.r == 1)))
     read.quorums = {};
+  // The executor ignores `wants_all`, the third field, if the read quorum is 0.
   if (request.all_replicas)
     read.quorums = {std::max<uint8_t>(read.quorums.read, 1), read.quorums.write, true};
   if (needs_home(request)) quorum.home = HomeRoute::required();
@@ -124,6 +126,7 @@ uint8_t Reader::plan_merge(AdmittedRequest& request, const Bucket& bucket,
   quorum.reads.wants_all_replicas = request.all_replicas;
   read.single_replica =
       quorum.responses_needed == 1 && !quorum.client_read.is_strict && !request.all_replicas;
+  // try_merge_reads() checks the client's causal context against all responses together.
   if (!read.single_replica) quorum.reads.causal_context = std::move(read.causal_context);
   return quorum.responses_needed;
 }
@@ -254,6 +257,8 @@ void Reader::retry_at_home(OpId op) {
   if (home.executor() != 0) send_reads(op, quorum.sets.bit(home.executor()));
 }
 
+// Tries another executor at once if the rejection reveals a new problem of this one, and otherwise
+// retries at the next tick. Fails the read if all owners have failed.
 void Reader::handle_home_rejection(OpId op, KeyReadReply&& reply) {
   QuorumState& quorum = quorum_of(op);
   quorum.error = reply.error.value_or(
@@ -415,7 +420,8 @@ void Reader::complete_program(OpId op, KeyReadReply&& reply) {
     if (const Member* member = turn.configuration.member(node))
       out.missing_replicas.push_back(member->node_id);
   }
-  // Such a reply needs no context, but `vordb-cli dump` identifies the cluster by its signature.
+  // A program's result needs no causal context, but a backup gets an empty one. The Responder signs
+  // every context with the cluster ID, which lets `vordb-cli` recognize the cluster later.
   if (quorum.read.quorums.wants_all)
     out.context = encode_token(CausalToken{pending.placement, {}, {}});
   finish(op, std::move(out));
@@ -432,7 +438,8 @@ void Reader::handle_quorum_read(OpId op, KeyReadReply&& reply) {
   if (bit == 0 || reply.has_version_changed || (quorum.reads.responders & bit) != 0) return;
   if (reply.error) {
     if (reply.error->code == ErrorCode::kTooLarge) {
-      // The read that D19 adds to a mutation is optional: an owner may already have the writes.
+      // `has_read_first` is set once a read first is planned, so this is that read. The mutation
+      // can do without it, because an owner may already have the required writes (D19).
       if (quorum.write && quorum.write->mutation.has_read_first)
         return NodeContextTracker(*this).abandon_read_first(op);
       return fail(op, *reply.error);
@@ -452,13 +459,14 @@ bool Reader::try_merge_reads(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
   if (!quorum.sets.has_quorum(quorum.reads.responders, quorum.responses_needed)) return false;
+  // A read first, which is still running here, has its own rule for when the responses suffice.
   if (quorum.write && quorum.write->mutation.has_read_first)
     return NodeContextTracker(*this).try_complete_read_first(op);
   if (quorum.reads.wants_all_replicas && awaits_reachable_owner(pending, turn)) {
     quorum.retry_us = std::min(quorum.retry_us, quorum.reads.all_replicas_until_us);
     return false;
   }
-  // The result must include the writes that the client has seen. The deadline reports this error.
+  // Wait until the result includes the writes that the client has seen. The error is for a timeout.
   const CausalToken* causal_context = quorum.reads.causal_context.get();
   if (causal_context && causal_context->placement == pending.placement &&
       !quorum.reads.merged_token.past.covers(causal_context->past)) {
@@ -532,6 +540,8 @@ bool Reader::try_complete_read(OpId op, const MergedResponses& merged) {
   }
   quorum.stage = Stage::kWritingBack;
   quorum.push.entry_holders = holders;
+  // `holders` have all entries to write back, so one sender among them suffices. If there is none,
+  // every responder sends its copies, which the targets merge into the same result.
   quorum.push.senders =
       holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.reads.responders;
   Repairer(*this).push_entries(op);

@@ -18,8 +18,9 @@
 // allows stale reads or sets `all_replicas`. With that option, which backups use, a read waits for
 // all reachable owners.
 //
-// A mutation may begin with a quorum read too (C16, D19). The merged responses then go to the
-// Writer, which has other owners send missing entries to the *mutator*, the executing owner.
+// A mutation may begin with a quorum read too, if it depends on the key's state (C16), or after a
+// rejection (the *read first* of node_context.h). The merged responses then go to the Writer, which
+// has other owners send missing entries to the *mutator*, the executing owner.
 #pragma once
 
 #include <string_view>
@@ -52,9 +53,10 @@ class Reader : Component {
   // Handles one owner's entries, error or response size.
   void handle_read_reply(KeyReadReply&& reply);
   // Merges the responses, and continues with read() or Writer::write(). If they disagree on a
-  // removal, that may be checked first (Repairer::try_check_removals()).
+  // removal, the owners may first vote on it, and corrupt copies are *outvoted* (repairer.h).
   void merge_reads(OpId op);
-  // Call when the stage kReadingOne or kReadingQuorum is overdue.
+  // Resends the read, or settles for the responses so far. Call when the stage kReadingOne or
+  // kReadingQuorum is overdue.
   void retry(OpId op);
 
  private:

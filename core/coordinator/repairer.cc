@@ -23,6 +23,7 @@ OwnerMask up_to_date_owners(const QuorumState& quorum) {
   return holders;
 }
 
+// Whether `mask` has a majority of the current owners, not counting pending or removed ones.
 bool is_majority(OwnerMask mask, const OwnerSets& sets) {
   const OwnerMask owners = sets.owners & sets.members;
   return 2 * std::popcount(mask & owners) > std::popcount(owners);
@@ -73,8 +74,9 @@ void Repairer::read_repair(const RequestState& pending, const MergedResponses& m
   }
 }
 
-// A check pushes the state without the write. Once the removal is confirmed, check_push_acks() has
-// the responses merged again, and this call counts the responders that accepted it as holders.
+// The *contestants* are the responders that still have the write. Once the removal is confirmed,
+// check_push_acks() merges the responses again. That leads to a second call, which counts the
+// responders that accepted the removal as up to date.
 bool Repairer::try_check_removals(OpId op, MergedResponses& merged) {
   QuorumState& quorum = quorum_of(op);
   // Without overlapping quorums, a client's read may see any replica's state, and must not wait for
@@ -107,8 +109,8 @@ bool Repairer::try_check_removals(OpId op, MergedResponses& merged) {
 
 // `rejector` has rejected a push of `sender`, because it would remove a write although it carries
 // no new mutation. One of the two copies is corrupt (D24), and the rejector has started a scrub. If
-// one side is outvoted, the read is repeated without it. Otherwise the error is only recorded, for
-// the case that the request times out.
+// one side is outvoted, the read is repeated without it. Otherwise the error is only recorded, and
+// is reported if the request times out.
 void Repairer::handle_conflict(OpId op, OwnerMask rejector, OwnerMask sender) {
   QuorumState& quorum = quorum_of(op);
   quorum.error = replicas_differ();

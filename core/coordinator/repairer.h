@@ -4,7 +4,9 @@
 // - Read repair updates the owners that returned stale entries to a read. Nothing waits for it.
 // - A write-back (Stage::kWritingBack) stores a result on W owners before the client gets it, so
 //   that no later quorum read returns an older state (C15).
-// - A removal check (also Stage::kWritingBack) lets the owners accept or reject a removal (D24).
+// - A removal check (also Stage::kWritingBack) tells a removed write from one that a disk has lost
+//   (D24). The state without the write is pushed, and an owner that has the write accepts this only
+//   if the push carries a mutation that is new to it.
 // - Stage::kRepairingOwner gives the owner that will execute a mutation, the mutator, the entries
 //   that a quorum read has shown it to lack (C16).
 // - Stage::kCollecting resends an applied mutation to the owners that have not acknowledged it.
@@ -28,18 +30,18 @@ class Repairer : Component {
 
   // Sends missing entries to the owners whose responses were stale. The client does not wait.
   void read_repair(const RequestState& pending, const MergedResponses& merged);
-  // If one responder has a write that another has seen but no longer holds, it was either removed
-  // or lost by a disk. For a mutation, or a strict or `all_replicas` read, this then begins a
-  // RemovalCheck and returns true. Returns false if the caller can use `merged`, because no check
-  // is needed or it has confirmed the removal.
+  // Begins a removal check and returns true if one responder has a write that another has seen but
+  // no longer holds. This applies only to the read before a mutation, and to a strict or
+  // `all_replicas` read. Returns false if the caller can use `merged`: no check is needed, or an
+  // earlier one has confirmed the removal, whose holders are then added to `merged`.
   bool try_check_removals(OpId op, MergedResponses& merged);
   // Requests PushProgress::senders to send their entries to the targets that still need them: the
   // mutator in Stage::kRepairingOwner, and otherwise all owners.
   void push_entries(OpId op);
-  // Call when the stage kRepairingOwner or kWritingBack is overdue.
+  // Repeats the push, or the read before it, when kRepairingOwner or kWritingBack is overdue.
   void retry_push(OpId op);
-  // Queries each owner that has not acknowledged the mutation, and asks the executing owner to send
-  // it to them.
+  // In Stage::kCollecting, asks each owner that has not acknowledged the mutation whether it has
+  // it, and asks the mutator to resend it to these owners.
   void push_mutation(OpId op);
   // Counts an owner's acknowledgement of a push or of a mutation's delta.
   void handle_ack(KeyAck ack);

@@ -1,10 +1,10 @@
 // Sends replies, and orders the requests of each connection: a request holds its locks
 // (state/lock_table.h) from its start until its reply.
 //
-// If its bucket uses the node context, a reply that shows writes of another node's replica is held
-// until the key's shard has added them to it. The node context records the writes that later
-// mutations through this node must supersede (D19 in docs/internals/replication.md). An Observation
-// carries the writes to that shard, which returns it as confirmation.
+// The *node context* records the writes that later mutations through this node must supersede (D19
+// in docs/internals/replication.md). In buckets that use it, a reply that shows writes of another
+// node's replica is held until the key's shard has recorded them. An Observation carries the writes
+// to that shard, which returns it as confirmation.
 #pragma once
 
 #include <cstdint>
@@ -28,10 +28,10 @@ class Responder {
   }
   const LockTable& locks() const { return locks_; }
   bool has_unblocked() const { return next_unblocked_ < unblocked_.size(); }
-  AdmittedRequest pop_unblocked();
+  AdmittedRequest pop_unblocked();  // requires has_unblocked(); the request holds its locks
 
   // Releases the locks and sends the reply. Its causal context, which clients send back with later
-  // requests, is signed so that the cluster can verify it, or omitted if no request could carry it.
+  // requests, is signed so that the cluster can verify it, or omitted if too large for a request.
   void respond(ClientId client, const LockRequest& locks, ClientReply&& reply, Turn& turn);
   // Like respond(), but holds the reply until release_held_reply() if the node context needs it.
   void complete(OpId op, const RequestState& pending, ClientReply&& reply, Turn& turn) {
@@ -39,6 +39,7 @@ class Responder {
       return;
     respond(pending.client, pending.locks, std::move(reply), turn);
   }
+  // Sends the reply that was held for this Observation, which the key's shard has returned.
   void release_held_reply(const Observation& recorded, Turn& turn);
   // Call when the node has rejoined with an empty store, which clears its node context.
   void forget_recorded_timestamps() { recorded_hlcs_.clear(); }

@@ -30,9 +30,9 @@ bool has_lost_executor(const QuorumState& quorum, const Turn& turn) {
          turn.peers.is_offline(quorum.home.executor());
 }
 
-// Whether a read waits for a reservation although its bucket has turned out to have small values.
-// The reads that hold the budget may be waiting for something else, such as a new owner. The quorum
-// read before a mutation counts too, unless the mutation's own payload needs the reservation.
+// Whether a read waits for a reservation although its response is now expected to be small. It
+// should stop waiting, because the reads that hold the budget may be stuck, such as on a new owner.
+// This includes the read before a mutation, unless the mutation's payload needs the reservation.
 bool has_obsolete_estimate(const RequestState& pending, const ResponseSizes& sizes,
                            const Turn& turn) {
   if (!pending.awaits_bytes) return false;
@@ -40,8 +40,9 @@ bool has_obsolete_estimate(const RequestState& pending, const ResponseSizes& siz
   if (quorum.write && (!quorum.write->needs_read ||
                        payload_bytes(quorum.write->mutation) > max_unreserved_bytes(turn)))
     return false;
-  // The caller restarts such a request, which raises `retry_round`. Reads of named entries have no
-  // estimate. estimate() returns `initial` if nothing is recorded, so 0 means a small response.
+  // retry() raises `retry_round` when it restarts such a request, so that this does not repeat.
+  // Reads of named entries have no estimate. With `initial` = 1, a result of 0 means a recorded
+  // small size rather than an unknown one.
   return quorum.retry_round == 0 && quorum.read.subkeys.empty() &&
          sizes.estimate(quorum.read, /*initial=*/1) == 0;
 }
@@ -164,7 +165,7 @@ void Retrier::apply_configuration(OpId op) {
   const BucketId bucket = quorum.write ? quorum.write->mutation.bucket : quorum.read.bucket;
   // The ID is 0 for an applied local mutation that the coordinator kept no copy of.
   if (bucket != 0 && !turn.configuration.bucket(bucket)) {
-    // Only a Redis write has a database.
+    // Only a Redis write sets `database`, and it can continue only if a flush has replaced it.
     if (!pending.current_database(turn.configuration)) return fail_bucket_dropped(op);
     // A Redis write overlaps a flush. If it has a result, it took effect just before the flush.
     // Otherwise it moves to the new bucket: now, or after its wait for a reservation. One that was

@@ -16,12 +16,14 @@ class Retrier : Component {
  public:
   explicit Retrier(const Component& parent) : Component(parent) {}
 
-  // Grants the next byte reservation, and restarts or sheds its request.
+  // Grants the oldest waiting byte reservation, and restarts or sheds its request. Requires
+  // TransferControl::can_grant().
   void resume_with_bytes();
-  // Fails the requests that have timed out, and retries those that are due.
+  // Runs at each tick. Fails the requests that have timed out, and retries those that are due.
   void check_deadlines();
   // Adapts a request with a QuorumState to a dropped bucket or to new owners. If the partition
-  // version has changed, it starts a new attempt (C11), but a sent mutation first awaits its reply.
+  // version has changed, earlier responses no longer count (C11), so the request restarts. A
+  // mutation that was already sent only collects its acknowledgements again.
   void apply_configuration(OpId op);
 
  private:

@@ -20,6 +20,7 @@ std::string_view bucket_acted_on(const ClientRequest& request) {
   return target_bucket_name(request);
 }
 
+// The operation's own permission. A read-only Redis script is sent as a write, but needs only read.
 Permission basic_permission(const ClientRequest& request) {
   return request.is_read_only ? Permission::kRead : row_of(request.operation).permission;
 }
@@ -31,9 +32,9 @@ ClientError bucket_not_found() {
                   "create the bucket first, or check its name");
 }
 
-// Without a majority of the Paxos acceptors, this node may have missed the creation of the database
-// with higher quorums. If several members share a single acceptor, as in a cluster of two, such a
-// creation needs all members to be available, so the database may be used (H9).
+// Without a majority of the Paxos acceptors, this node may have missed that an operator has created
+// the database with higher quorums than the default. That cannot happen if several members share a
+// single acceptor, as in a cluster of two, where such a creation needs all members (H9).
 std::optional<ClientError> check_bucket(const Bucket* bucket, const Turn& turn) {
   if (!bucket) return bucket_not_found();
   const Configuration& configuration = turn.configuration;

@@ -18,7 +18,8 @@ namespace vordb::coordinator {
 
 ClientError bucket_not_found();
 // Returns an error if `bucket` is null, or is an unopened Redis database whose creation this node
-// may have missed. A numbered database is unopened until its first write creates it (H9).
+// may have missed. Databases 0 to 15 have reserved IDs, and are *unopened* until their first write
+// or an operator creates them (H9).
 std::optional<ClientError> check_bucket(const Bucket* bucket, const Turn& turn);
 
 // Returns the name of the bucket that any kind of request names: create_bucket has it in `config`,
@@ -40,18 +41,19 @@ std::optional<ClientError> check_ready(Operation operation, const Turn& turn);
 std::optional<ClientError> check_type(const ClientRequest& request, const Bucket& bucket);
 // Checks the key, the bucket's type and the operation's arguments.
 std::optional<ClientError> check_key_request(const ClientRequest& request, const Bucket& bucket);
-// Checks the request's `w` or `r`, or the bucket's quorum if it has none.
+// Checks that the request's `w` or `r` is at most N and passes check_replica_count(). A value of 0
+// stands for the bucket's quorum.
 std::optional<ClientError> check_quorum(const ClientRequest& request, const Bucket& bucket,
                                         PlacementId placement, const Turn& turn);
-// Checks that this site can have `needed` replicas, because quorums are never lowered. If there
-// are enough members but too few owners, the request waits for a move that adds them.
+// Checks that this site can have `needed` replicas, because quorums are never lowered. With enough
+// members but too few owners, the check passes, and the request waits for a move that adds them.
 std::optional<ClientError> check_replica_count(unsigned needed, const OwnerSets& sets,
                                                const Turn& turn);
 // Checks the size of the elements, the expiration time, the causal token and the quorum of a
-// mutation.
+// mutation. `mutation.placement` and `mutation.causal_context` must already be set.
 std::optional<ClientError> check_mutation(const ClientRequest& request, const Bucket& bucket,
                                           const KeyMutation& mutation, const Turn& turn);
-// Verifies the request's causal context, if it has one, and stores it in `causal_context`.
+// Verifies the request's causal token, if it has one, and stores it in `causal_context`.
 std::optional<ClientError> parse_context(const ClientRequest& request, const Turn& turn,
                                          std::shared_ptr<const CausalToken>* causal_context);
 

@@ -24,7 +24,7 @@ bool can_try_other_owner(ErrorCode code) {
 }
 
 // Returns the sorted subkeys of the entries that a mutation acts on. Empty means the whole key. The
-// meta entry holds the expiration time of a set or counter.
+// meta entry is included because it holds the expiration time of a set or counter.
 std::vector<std::string> dependencies(const KeyMutation& mutation, const Bucket& bucket,
                                       const Turn& turn) {
   const types::DataType& type = types::data_type(bucket);
@@ -59,8 +59,8 @@ bool is_entry_present(BucketType type, const KeyState& state, const std::string&
 }
 
 // Returns the entries that the reply depends on, but that the mutation's delta may not replicate.
-// For a no-op, these are all entries that it acts on. A program has none. Unlike in
-// dependencies(), an empty result means that nothing is written back.
+// For a no-op, these are all entries that it acts on. A program has none. An empty result means no
+// entries, rather than the whole key as in dependencies().
 std::vector<std::string> unmodified_subkeys(const RequestState& pending, const Turn& turn) {
   const QuorumState& quorum = *pending.quorum;
   if (quorum.is_applied()) return quorum.write->write_back_always;
@@ -80,7 +80,8 @@ std::string scoped_request_token(const ClientRequest& request, BucketId bucket) 
   return token + request.request_token;
 }
 
-// Returns the initial state for a mutation that is not, or is no longer, on the direct path.
+// Returns the initial state for a mutation that is not, or is no longer, on the direct path. With
+// `read_first`, each attempt begins with a quorum read.
 Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint8_t w,
                                bool read_first, const Turn& turn) {
   Box<QuorumState> box = Box<QuorumState>::make();
@@ -160,6 +161,8 @@ void Writer::start(AdmittedRequest&& request, const Bucket& bucket) {
       !type.layout().runs_programs && type.traits(mutation, bucket).depends_on_state;
   // If W + R > N, the mutator must act on the state of a read quorum (C16). A sole owner has it.
   const bool read_first = !sole && is_dependent && is_strict(bucket);
+  // If W + R <= N, it must still supersede the writes that this node has shown to clients (D19). A
+  // higher timestamp suffices for a register. Other types may need the writes on the mutator.
   mutation.uses_node_context = is_dependent && uses_node_context(bucket, turn);
   mutation.checks_node_context = mutation.uses_node_context && !pending.has_single_entry();
   // A mutation with a context or an idempotency key may need another owner: one that has seen every
@@ -239,7 +242,6 @@ void Writer::retry(OpId op) {
 // outstanding may have been applied, so it keeps its ID and waits. Any other gets a new ID.
 void Writer::adopt_new_owners(OpId op) {
   QuorumState& quorum = quorum_of(op);
-  // A removal check (D24) also uses kWritingBack, but precedes the mutation and repeats its read.
   if (quorum.stage == Stage::kMutating) {
     quorum.write->ignore_acks = true;
     quorum.write->mutation_holders = 0;
@@ -251,6 +253,7 @@ void Writer::adopt_new_owners(OpId op) {
   } else if (quorum.stage == Stage::kWaiting) {
     write(renew_id(op), WriteStep::kChooseOwner);
   } else {
+    // The quorum read, its removal check (repairer.h) or the push to the mutator was under way.
     Reader(*this).begin_quorum_read(renew_id(op));
   }
 }
@@ -268,7 +271,8 @@ NodeNumber Writer::choose_mutator(RequestState& pending) const {
   return turn.peers.is_suspected(node) ? 0 : node;
 }
 
-// Chooses the mutator, unless the partition has too few owners for the quorum until its move ends.
+// Chooses the mutator. Returns false if the partition has too few owners for the quorum until its
+// move ends, if no owner is left to try, or if a large payload needs a byte reservation.
 bool Writer::try_begin_attempt(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
@@ -311,8 +315,10 @@ bool Writer::try_confirm_mutator(OpId op, const MergedResponses& merged) {
     wait_for_owner(op);
     return false;
   }
-  // Collect the entries that the mutator lacks (`subkeys`), and those that must reach W owners
-  // after the mutation: if it is a no-op, or always, because its delta might not remove them.
+  // Collect the entries that the mutator lacks (`push.subkeys`). For the deletion of a set or
+  // counter, also collect those to write back afterwards: all if it is a no-op, and otherwise those
+  // that its delta might not remove, because the mutator lacks them or they were already removed
+  // on fewer than W owners.
   quorum.push.entry_holders = quorum.reads.responders;
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
     if (pending.operation == Operation::kDelete && !pending.has_single_entry()) {
@@ -345,7 +351,8 @@ void Writer::wait_for_owner(OpId op) {
     quorum.retry_us = 0;
     return;
   }
-  // Without an error, the owner for idempotency keys is suspected. No other may replace it (D17).
+  // If no owner has reported an error, choose_mutator() has found the owner for idempotency keys
+  // to be suspected. No other may replace it (D17).
   if (!quorum.write->mutation.request_token.empty() && !quorum.error) {
     return fail(op, rejected(ErrorCode::kUnavailable,
                              "the replica responsible for this idempotency key is unreachable",
@@ -401,7 +408,7 @@ void Writer::send_mutation(OpId op) {
   turn.outbox.push_back(to_owner(quorum.write->mutator, quorum.write->mutation, turn));
 }
 
-// A flush replaces the bucket with an empty one of the same name and another ID.
+// The new bucket has the same name but another ID, so the key may have another placement.
 void Writer::restart_after_flush(OpId op) {
   RequestState& pending = state_of(op);
   const Bucket* bucket = pending.current_database(turn.configuration);
@@ -544,8 +551,8 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
   Repairer(*this).push_mutation(renew_id(op));
 }
 
-// With W > 1, the reply also vouches for state that the owner observed without changing it, such as
-// the absence of an element. W owners must hold that state, and no dot replicates it, so it is
+// With W > 1, the reply also depends on state that the mutator observed without changing it, such
+// as the absence of an element. W owners must hold that state, and no delta carries it, so it is
 // pushed to them like the write-back of a read. (If W+R <= N, an entirely empty set or counter has
 // no entry to push. The reply then means only that this owner had nothing to delete.)
 bool Writer::try_write_back_unmodified(OpId op) {

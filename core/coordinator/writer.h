@@ -32,8 +32,9 @@ class Writer : Component {
   explicit Writer(const Component& parent) : Component(parent) {}
 
   // Checks and starts a mutation. If it needs nothing but the local vnode, it usually takes the
-  // *direct path*: it is sent there without a QuorumState. The coordinator then keeps no copy, and
-  // can retry only if the vnode returns the mutation with its rejection.
+  // *direct path*: it is sent there without a QuorumState, which holds the progress of the steps
+  // above. The coordinator then keeps no copy, and can retry only if the vnode returns the mutation
+  // with its rejection.
   void start(AdmittedRequest&& request, const Bucket& bucket);
   // Runs a mutation from `step` until it must wait or ends. kRepairOwner needs `merged`, the result
   // of the quorum read.
@@ -43,11 +44,14 @@ class Writer : Component {
 
   // Handles the mutator's result, rejection or progress report.
   void handle_mutation_reply(KeyMutationReply&& reply);
-  // Call when the stage kWaiting, kMutating or kCollecting is overdue.
+  // Continues an overdue stage: begins an attempt (kWaiting), resends a mutation with an
+  // idempotency key (kMutating), or requests the missing acknowledgements (kCollecting).
   void retry(OpId op);
-  // Call when QuorumState::sets has a new partition version (C11).
+  // Repeats the current stage with the new owners in QuorumState::sets (C11). A mutation that was
+  // sent is not executed again: only its acknowledgements are collected anew.
   void adopt_new_owners(OpId op);
-  // Restarts a Redis write in the bucket that has replaced its own. Without one, the request fails.
+  // Restarts a Redis write in the bucket that has replaced its own. Any other mutation on a dropped
+  // bucket, or one whose bucket has no replacement, fails.
   void restart_after_flush(OpId op);
 
  private:

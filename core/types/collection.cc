@@ -15,9 +15,9 @@ void attach_if_unchanged(Edit& edit, const KeyState& state, std::string_view sub
   if (!is_changed) edit.attach(state, std::string(subkey));
 }
 
-// For a deletion, a purge, or a removal from an expired key, which all keep the expiration time. It
-// is replicated with them, so that no owner receives part of the key without its expiry, or the
-// removal of expired data after the expiry's renewal (D12). If the key has expired, the edit counts
+// Attaches the meta entry to an edit that leaves it unchanged: a deletion, a purge, or a removal
+// from an expired key. No owner then receives part of the key without its expiration time, or the
+// removal of expired data after that time's renewal (D12). If the key has expired, the edit counts
 // as a purge.
 void attach_expiry(Edit& edit, const KeyState& state, Hlc hlc) {
   if (!state.find(crdt::meta_subkey())) return;
@@ -91,8 +91,8 @@ Edit Collection::apply(KeyMutation& mutation, const LoadedKey& key,
 }
 
 // Owners acknowledge only the last step of a deletion. Consecutive steps therefore share an entry,
-// the last one of the earlier page, which makes each step a dependency of the next (D3). Steps
-// before the first change need no such link.
+// the last one of the earlier page. An entry is replicated with the mutations that touched it (D3),
+// so an owner that has the last step has all steps. Those before the first change need no link.
 Edit Collection::delete_page(const KeyMutation& mutation, const LoadedKey& key,
                              const WriteContext& context) const {
   Edit edit = remove_entries(key, mutation.causal_context.get(), context.stamp);

@@ -44,7 +44,7 @@ class Collection : public DataType {
   // null, it removes only writes in `seen`.
   virtual std::optional<crdt::Entry> removal(const crdt::Entry& entry, const CausalToken* seen,
                                              Hlc hlc) const = 0;
-  // Like due_time(), for any entry but the meta entry.
+  // Implements due_time() for an entry with live dots other than the meta entry. Default: nullopt.
   virtual std::optional<Hlc> entry_due_time(const crdt::Entry& entry) const;
 
  private:
@@ -56,7 +56,7 @@ class Collection : public DataType {
 // Returns the key's meta entry if the key has expired at `now_ms`, otherwise null.
 const crdt::Entry* expired_meta(const KeyState& state, uint64_t now_ms);
 
-// Removes the meta entry of a key that was purged.
+// Removes the meta entry of a key that was purged. `state` must contain that entry.
 Edit remove_expiry(KeyState& state, const crdt::VnodeClock& clock);
 
 }  // namespace vordb::types

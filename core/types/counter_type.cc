@@ -21,8 +21,8 @@ Edit overflow(const char* message, const char* hint) {
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class CounterType final : public Collection {
  public:
-  // All entries are in the header, which ends after their tag, crdt::kCounterTag (2). A deletion
-  // thus takes one step; a partly reset counter would show a value that it never had.
+  // The header includes all entries: their subkeys begin with at most crdt::kCounterTag (2). A
+  // deletion thus takes one step; a partly reset counter would show a value that it never had.
   constexpr CounterType() : Collection({.header_end = "\x03"}) {}
 
   Edit drop(KeyState& state, std::string_view subkey, const Stability& stability) const override {

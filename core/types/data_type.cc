@@ -28,8 +28,8 @@ ReadQuery ReadQuery::of(const KeyRead& read) {
 // A scan with an empty `begin` starts at the first subkey, so it reads the header too.
 MemberPlan DataType::plan_members(const Selection& selection, const MemberContext& context) const {
   const bool scans = selection.scan != MemberScan::kNone && layout_.has_members();
-  // The loader may cache the result as the whole key. That takes a scan from the first subkey, or
-  // only the header if the type has no members.
+  // The loader may cache the result as the whole key if the scan starts at the first subkey, or if
+  // the type has no members and the header is loaded.
   MemberPlan plan{.covers_all_members = layout_.has_members() ? scans && selection.begin.empty()
                                                               : context.header != nullptr};
   if (scans) {
@@ -38,7 +38,7 @@ MemberPlan DataType::plan_members(const Selection& selection, const MemberContex
          selection.scan == MemberScan::kPage ? selection.limit : context.step_entries});
   }
   for (const std::string& subkey : selection.members) {
-    // A header that is loaded already includes its selected entries.
+    // A selected entry of the header needs no fetch if the header is loaded.
     if (!context.header || crdt::is_member(subkey)) plan.fetches.push_back({subkey});
   }
   return plan;

@@ -52,13 +52,14 @@ struct LoadedKey {
   bool has_more() const { return !page_end.empty(); }
 };
 
+// The inputs of DataType::plan_members().
 struct MemberContext {
   const KeyState* header = nullptr;  // null if the plan did not need it
   uint64_t now_ms = 0;
-  Hlc stable_time;            // Stability::local
+  Hlc stable_time;            // this owner has merged all mutations up to this time
   uint64_t step_entries = 0;  // the number of members that one step of a mutation may change
-  // Whether no removed entry is still stored to record the writes that it has seen. Only then does
-  // a summary account for all stored members.
+  // A removed entry can stay stored for its causal context, and a summary does not count it. True
+  // if the vnode has no such entries, so that a summary accounts for all stored members.
   bool has_no_removed_entries = false;
 };
 
@@ -72,6 +73,7 @@ struct MutationTraits {
   bool may_expand = false;
 };
 
+// The inputs of DataType::plan_write().
 struct PlanContext {
   const Bucket& bucket;
   const std::optional<std::string>& resume_after;  // Edit::resume_after of the previous step
@@ -79,7 +81,7 @@ struct PlanContext {
   // writes that it supersedes.
   bool allows_blind_writes;
   Random& random;
-  const ScriptProgress* script = nullptr;  // Edit::next_run of the previous attempt
+  const ScriptProgress* script = nullptr;  // Edit::next_run, if a script runs again
 };
 
 // The identity of a mutation that is about to be applied.
@@ -96,6 +98,7 @@ struct Stamp {
 // the disk. It must then not be called again, and Edit::next_run must be set.
 using MemberLoader = absl::FunctionRef<bool(const std::string& member)>;
 
+// The inputs of DataType::apply().
 struct WriteContext {
   const Bucket& bucket;
   Stamp stamp;
@@ -110,7 +113,7 @@ struct WriteContext {
   bool is_purged = false;  // this mutation has purged the key, so Edit::needs_purge must stay false
 
   // ---- for scripts
-  Clock* clock = nullptr;
+  Clock* clock = nullptr;  // measures their CPU time
   const MemberLoader* load_member = nullptr;
   ScriptCost script_cost = {};       // of the earlier runs, which lacked members and were discarded
   bool allows_blind_writes = false;  // as in PlanContext
@@ -143,7 +146,7 @@ struct ReadQuery {
 struct Stability {
   Hlc local;   // this owner has merged all mutations up to this time
   Hlc global;  // all owners have merged all mutations up to this time
-  // The vnode lacks a mutation that may be lost, and the owners have not agreed on that yet (D9).
+  // The vnode lacks a mutation that a lost disk may have destroyed, but that may still arrive (D9).
   bool has_unsealed_gaps = false;
   const crdt::VnodeClock* clock = nullptr;  // the merged mutations; set only to drop a header
 };
@@ -168,6 +171,7 @@ class DataType {
 
   // ---- reads
 
+  // Returns the entries that read() needs. The default is the header.
   virtual LoadPlan plan_read(const ReadQuery& query, Random& random) const;
   // Builds the response: from one owner's entries for a program, and otherwise from the entries
   // that the coordinator has merged.
@@ -181,7 +185,8 @@ class DataType {
 
   virtual MutationTraits traits(const KeyMutation& mutation, const Bucket& bucket) const;
   virtual LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const = 0;
-  // May move the value out of `mutation`.
+  // Changes `key.state`, which holds the planned entries, and returns the changes for the vnode to
+  // store. May move the value out of `mutation`.
   virtual Edit apply(KeyMutation& mutation, const LoadedKey& key,
                      const WriteContext& context) const = 0;
 
@@ -189,14 +194,14 @@ class DataType {
 
   // Returns the plan that loads enough of the key to replace the entries at `subkeys`.
   LoadPlan plan_replace(std::vector<std::string> subkeys) const;
-  // Overwrites entries, and updates the summary.
   using Replacements = absl::InlinedVector<std::pair<std::string_view, crdt::Entry>, 1>;
+  // Overwrites each given subkey with its entry, and updates the summary.
   virtual Edit replace(KeyState& state, Replacements&& entries) const;
 
   // ---- garbage collection of single entries, which each owner performs on its own (D11, D13)
 
   // Returns the time from which drop() may succeed, or nullopt if the entry is not collected on its
-  // own. For the expiration time of a set or counter, it is the time from which the key is purged.
+  // own. For the entry with a set's or counter's expiration time, it is when the key may be purged.
   virtual std::optional<Hlc> due_time(std::string_view subkey, const crdt::Entry& entry) const;
   // Deletes the entry at `subkey`, which is due, on this owner only. The edit is empty if that is
   // not safe yet. For the summary's subkey, it deletes the header entries that are no longer

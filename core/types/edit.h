@@ -36,7 +36,7 @@ struct Edit {
   static Edit rejection(ClientError error);
 
   // These three functions append to `changes`. `state` must have loaded the entry, except for a
-  // blind write.
+  // blind write: one that supersedes the stored entry whatever it holds.
   //
   // Overwrites the entry in `state`. An empty `entry` removes it.
   void replace(KeyState& state, std::string subkey, crdt::Entry entry);
@@ -51,7 +51,8 @@ struct Edit {
   // before and after the changes.
   std::optional<Hlc> old_due_time;
   std::optional<Hlc> new_due_time;
-  // The edit removes expired data of a set or counter, so later writes are sent with it (D12).
+  // The edit removes expired data of a set or counter, so later writes are sent with it (D12). The
+  // vnode also sets this for all but the last step of a client's mutation, to the same end.
   bool is_purge = false;
   // Set if the key was too large for one step. A purge resumes at this subkey, a deletion after it.
   std::optional<std::string> resume_after;
@@ -60,7 +61,9 @@ struct Edit {
   std::optional<ClientError> error;  // if set, the mutation is rejected, and nothing is stored
   std::string result;                // the data for the response, set by the first step
   Hlc highest_hlc;                   // the highest timestamp used, if the step needed several
-  uint64_t expanded_bytes = 0;       // the cost of a mutation that may expand, or of a script
+  // The bytes to charge to the shard's ExpansionBudget, for a mutation that may store or return far
+  // more data than its request holds, such as APPEND. A script's work is converted to bytes.
+  uint64_t expanded_bytes = 0;
   // Set if a script needs more entries. Nothing is stored, and the step must be planned again.
   Box<ScriptProgress> next_run;
   // Set if the key's expired members must be purged first. Nothing is stored.

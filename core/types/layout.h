@@ -20,16 +20,16 @@ namespace vordb::types {
 
 // The facts about a type that the vnode and the coordinator need.
 struct Layout {
-  // A key that currently stores no summary has at most this header entry, so one lookup loads its
-  // header. Nullopt if it may have several, as a counter does.
+  // The subkey of the only header entry that a key without a stored summary can have, so that one
+  // lookup loads its header. Nullopt if there may be several, as in a counter.
   std::optional<std::string_view> main_entry = {};
   std::string_view header_end;  // the exclusive upper bound of the header's subkeys
-  std::string_view members_end =
-      {};  // that of the members' subkeys; empty: the type has no members
+  // The exclusive upper bound of the members' subkeys. Empty if the type has no members.
+  std::string_view members_end = {};
   // Whether keys may have a summary. They are then queued for garbage collection as a whole.
   bool has_summary = false;
-  // Whether requests are programs that one owner executes, reads included. Otherwise the
-  // coordinator of a read merges the entries of several owners.
+  // Whether requests are programs (such as lists of Redis commands) that one owner executes, reads
+  // included. Otherwise the coordinator of a read merges the entries of several owners.
   bool runs_programs = false;
 
   bool has_members() const { return !members_end.empty(); }
@@ -41,7 +41,7 @@ struct Layout {
 std::string_view member_of(std::string_view subkey);
 // Returns the subkey at which the next page starts if a page has reached this entry. The subkey of
 // a Redis member begins with a hash of its name. Members with the same hash are on the same page,
-// so that it can serve as a cursor.
+// so that the hash can serve as a cursor.
 std::string page_end_after(std::string_view subkey);
 
 // A planned read of one entry, or of the subkeys in [begin, end).
@@ -49,12 +49,12 @@ struct Fetch {
   std::string begin;
   std::string end = {};  // empty for one entry
   uint64_t limit = 0;    // the number of members still wanted; 0: all
-  // Redis: skips the entries of instances that were created earlier. An instance of a key lasts
-  // until it is overwritten or deleted, or expires.
+  // Redis: skips the entries of instances that were created before this time. An instance of a key
+  // lasts until it is overwritten or deleted, or expires.
   Hlc since = {};
-  // If not 0, the fetch picks existing members, as for SPOP, rather than reading a page. It may
-  // stop this many short of `limit` to save memory. A sample starts at a random subkey; a second
-  // fetch wraps around, and gets the rest of `limit`.
+  // If not 0, the fetch is a sample: it picks existing members, as for SPOP, rather than reading a
+  // page. It may stop this many short of `limit` to save memory. If it starts at a random subkey, a
+  // second fetch wraps around, and gets the rest of `limit`.
   uint32_t sample_slack = 0;
   bool skips_removed = false;  // whether removed entries and reset counters are skipped
   bool is_skipping = false;    // the last read found no wanted member, so the next ignores `limit`

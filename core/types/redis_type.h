@@ -13,7 +13,8 @@ namespace vordb::types {
 // Whether the commands are sent as a mutation: one of them writes, or is a script, even EVAL_RO.
 // `commands` is the RESP encoding of one command, or of a transaction on one key.
 bool redis_commands_write(std::string_view commands);
-// Sets `returns_data` and `runs_script` from the request's commands.
+// Sets `returns_data` and `runs_script` from the request's commands. They make a write also require
+// the permissions `read` and `script`.
 void set_redis_permissions(ClientRequest& request);
 
 }  // namespace vordb::types

@@ -17,7 +17,7 @@ namespace {
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
 class RegisterType final : public DataType {
  public:
-  // The register's subkey is empty. kMetaSubkey, a zero byte, serves only as the next higher one.
+  // The register's subkey is empty. kMetaSubkey, a zero byte, is only the header's exclusive end.
   constexpr RegisterType()
       : DataType({.main_entry = crdt::kRegisterSubkey, .header_end = crdt::kMetaSubkey}) {}
 
@@ -34,10 +34,11 @@ class RegisterType final : public DataType {
     return reply;
   }
 
-  // A blind write does not load the old value. If that was a tombstone, its row stays in the
-  // garbage collection queue until it is due. With a TTL, every value has such a row, and a
-  // deletion with a causal context must check the old dot, so neither a TTL nor a context allows a
-  // blind write.
+  // A blind write does not load the old value. It thus cannot remove that value's row from the
+  // garbage collection queue, where the row stays until it is due. Without a TTL, only tombstones
+  // have rows. With a TTL, every value has one, so the queue would grow with the number of writes
+  // instead of keys. Such writes are therefore never blind. Nor are those with a causal context,
+  // because a deletion must check that the context includes the old write.
   LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const override {
     const bool is_blind = context.allows_blind_writes && context.bucket.config.ttl_seconds == 0 &&
                           !mutation.causal_context;

@@ -1,7 +1,7 @@
 // The bucket type `orswot`: an observed-remove set with one entry per element (core/crdt/set.h). A
-// removal cancels only the additions that it has observed, so a concurrent addition survives. Those
-// are the additions in the client's causal context (`seen`) if it sent one, and otherwise all that
-// the owner has. Collection implements deletion and expiry, with an additional "meta" entry.
+// removal cancels only the additions that it has observed, so a concurrent addition survives. It
+// has observed those in the client's causal context (`seen`) if there is one, and otherwise all
+// that the owner has. Collection implements deletion and expiry, with an additional "meta" entry.
 #include <algorithm>
 #include <utility>
 
@@ -53,7 +53,7 @@ class SetType final : public Collection {
 
   // `subkeys` selects single elements; otherwise the read is a page. The scan of the first page
   // includes the meta entry, which later pages load as the header. The limit of every page is
-  // raised by 1 to allow for it, unless that would overflow.
+  // raised by 1 to leave room for that entry; std::max() guards against overflow.
   LoadPlan plan_read(const ReadQuery& query, Random&) const override {
     if (!query.subkeys.empty())
       return {.needs_header = true, .selection = {{query.subkeys.begin(), query.subkeys.end()}}};

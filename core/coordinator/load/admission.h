@@ -66,7 +66,7 @@ class ConcurrencyLimit {
   size_t value(size_t max) const {
     return std::min<size_t>(limit_, max * std::min(1 + network_us_ / kScaleStepUs, kMaxScale));
   }
-  // Records the latency of a finished request, of which `network_us` is network time. It is
+  // Records the latency of a finished request, of which `network_us` is network time. A request is
   // uncontended if at most kMin others counted against the limit when it began and when it ended.
   void record_latency(uint64_t latency_us, bool is_uncontended, uint64_t now_us,
                       uint64_t network_us = 0);
@@ -122,7 +122,8 @@ class ByteBudget {
   VORDB_FIELDS(ByteBudget, queue_, reserved_, limit_)
 };
 
-// The messages of two rejections: for overload, and for a mutation that would miss writes (D19).
+// The messages of two rejections: for overload, and for a mutation that would miss writes that its
+// node has already shown to clients (D19).
 inline constexpr char kOverloadedMessage[] = "the node is overloaded";
 inline constexpr char kUnreachableWritesMessage[] =
     "no reachable replica has all writes that were read or written through this node";
@@ -164,7 +165,7 @@ class TransferBackoff {
 class ResponseSizes {
  public:
   // Returns the expected size in bytes, or 0 if the response is expected to be small or the read
-  // names its entries. Returns `initial` if the bucket has no record for this kind of read.
+  // names its entries. Returns `initial` if neither key nor bucket has a record for such a read.
   uint64_t estimate(const KeyRead& read, uint64_t initial) const;
   // Records the size of a response. Sizes up to `max_small_bytes` count as small.
   void record(const KeyRead& read, uint64_t bytes, uint64_t max_small_bytes);

@@ -25,11 +25,12 @@ inline constexpr uint64_t kSlowRequestUs = 250'000;
 class ConcurrencyControl {
  public:
   // ---- admission
+  // Refreshes the cached limit from ConcurrencyLimit and the node's options.
   void update_limit(const Turn& turn) {
     limit_ = stats_.limit.value(turn.options.max_requests_in_flight);
   }
   bool has_capacity(size_t in_flight) const { return in_flight < limit_ + exempt_count_; }
-  // Whether so few requests are in flight that their latency does not depend on each other.
+  // Whether so few requests are in flight that they do not delay each other.
   bool is_uncontended(size_t in_flight) const {
     return in_flight <= ConcurrencyLimit::kMin + exempt_count_;
   }
@@ -41,7 +42,7 @@ class ConcurrencyControl {
   }
   void enqueue(ClientRequest&& request, const Turn& turn);
   ClientRequest dequeue() { return queue_.pop(); }
-  // Whether the caller should apply backpressure, given the number of requests that wait elsewhere.
+  // Whether the caller should apply backpressure. `other_waiters` requests are waiting for locks.
   bool is_saturated(size_t other_waiters) const {
     return queue_.size() + other_waiters >= kSaturatedQueueFactor * limit_;
   }
@@ -52,12 +53,13 @@ class ConcurrencyControl {
   std::vector<ClientRequest> tick(size_t in_flight, const Turn& turn);
 
   // ---- requests in flight
+  // Each admitted request earns a fraction of a retry.
   void record_start() { retry_budget_.record_request(); }
   // Frees the request's slot, and records its latency if that reflects the load.
   void record_completion(const RequestState& pending, bool has_failed, size_t in_flight,
                          const Turn& turn);
-  // Gives the slot of a request that waits for the ByteBudget to a small request, unless
-  // max_requests_in_flight requests are exempt already.
+  // Exempts a request that waits for the ByteBudget, so that small requests can use its slot,
+  // unless max_requests_in_flight requests are exempt already.
   void exempt_transfer(RequestState& pending, const Turn& turn);
   // Exempts the requests that are older than kSlowRequestUs and await no responsive replica (I10).
   void exempt_stuck_requests(OpTable<RequestState>& requests, const Turn& turn);
@@ -66,7 +68,7 @@ class ConcurrencyControl {
   bool try_acquire_retry();
 
   // ---- replicas
-  // `from` is 0 for this node, whose health is known directly.
+  // Records a response for is_responsive(). `from` is 0 for this node, whose health is known.
   void record_response(NodeNumber from, const Turn& turn) {
     if (from != 0) stats_.last_response_us[from] = turn.env.clock.monotonic_us();
   }

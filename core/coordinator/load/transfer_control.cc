@@ -36,8 +36,8 @@ void TransferControl::record_completion(OpId op, const RequestState& pending, co
   if (pending.reserved_bytes != 0) release_when_replicated(op, pending, turn);
 }
 
-// A transfer is slow if it timed out, or would have after the longest wait for a reservation, which
-// is a third of the timeout. A delay caused by failed replicas is not a sign of overload (I10).
+// A transfer is slow if it timed out or took over two thirds of the timeout, since a request may
+// wait the other third for its reservation. A delay due to failed replicas is no sign of overload.
 void TransferControl::record_duration(const RequestState& pending, const Turn& turn) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const uint64_t duration_us = now_us - pending.transfer_start_us;
@@ -45,7 +45,8 @@ void TransferControl::record_duration(const RequestState& pending, const Turn& t
     backoff_.record_fast();
   } else if ((suspected_replicas(pending.quorum->sets, turn) &
               pending.quorum->awaited_replicas()) == 0) {
-    // With more shards, the node as a whole exceeds its budget by more, and must back off longer.
+    // Each shard may run one such transfer, so the node as a whole can exceed its budget. The
+    // backoff grows with the number of node budgets that the other shards' transfers would fill.
     const uint64_t factor =
         1 + pending.transfer_bytes * (turn.options.shards - 1) / turn.options.max_bytes_in_flight;
     backoff_.record_slow(pending.transfer_bytes,

@@ -23,7 +23,9 @@ class TransferControl {
   bool can_grant() const { return budget_.can_grant(); }
   // Grants the oldest reservation. The caller passes it to begin_transfer() or cancel().
   ByteBudget::Reservation grant() { return budget_.grant(); }
+  // Assigns the granted bytes to the request, and starts timing its transfer.
   static void begin_transfer(RequestState& pending, uint64_t bytes, const Turn& turn);
+  // Returns granted bytes to the budget, if their request has ended, restarted or is being shed.
   void cancel(uint64_t bytes) { budget_.release(bytes); }
   // Whether transfers of this size are shed, because a recent one was too slow.
   bool is_backing_off(uint64_t bytes, const Turn& turn) const {
@@ -38,6 +40,8 @@ class TransferControl {
   // Records that node `from` has stored a write. With 0, it only checks whether the wait is over.
   void record_ack(OpId op, NodeNumber from, const Turn& turn);
   void tick(const Turn& turn);
+  // The shard releases completed reads at the end of its turn. Local reads complete at once, so a
+  // backlog of large ones would otherwise run without a break and block the event loop.
   bool has_completed_reads() const { return completed_read_bytes_ != 0; }
   void release_completed_reads() { budget_.release(std::exchange(completed_read_bytes_, 0)); }
 
@@ -67,7 +71,7 @@ class TransferControl {
 };
 
 // Returns the time by which a transfer's retries are delayed, because an early one would duplicate
-// it. The time grows with the size, up to half of the timeout for the node's whole byte budget.
+// it. The time is proportional to the size, up to half of the timeout at max_bytes_in_flight.
 uint64_t transfer_delay_us(const RequestState& pending, const Turn& turn);
 
 // Whether a transfer waits for no responsive replica, and should give up its reservation (I10).

@@ -13,6 +13,7 @@ namespace vordb::coordinator {
 class HomeRoute {
  public:
   HomeRoute() = default;  // for a request that any owner may execute
+  // The route of a request that must go to the home, or to the owner that stands in for it.
   static HomeRoute required() {
     HomeRoute route;
     route.role_ = HomeRole::kHome;

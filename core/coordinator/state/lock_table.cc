@@ -181,8 +181,10 @@ void LockTable::grant(Lock& lock, std::vector<AdmittedRequest>& ready) {
   // unused prefix is erased only once it is half of the vector, which amortizes the cost.
   const auto visited_end = waiters.begin() + ptrdiff_t(at);
   const size_t still_waiting = kept - lock.first;
-  std::move_backward(waiters.begin() + ptrdiff_t(lock.first), waiters.begin() + ptrdiff_t(kept),
-                     visited_end);
+  if (kept != at) {  // std::move_backward() must not move a range onto itself
+    std::move_backward(waiters.begin() + ptrdiff_t(lock.first), waiters.begin() + ptrdiff_t(kept),
+                       visited_end);
+  }
   lock.first = at - still_waiting;
   if (lock.first * 2 < waiters.size()) return;
   waiters.erase(waiters.begin(), waiters.begin() + ptrdiff_t(lock.first));

@@ -141,6 +141,7 @@ struct QuorumState {
     return std::max({w, write && !write->needs_read ? w : responses_needed, owner_quorums().read,
                      owner_quorums().write});
   }
+  // The quorums that the executing owner of a Redis command obtains instead of the coordinator.
   const OwnerQuorums& owner_quorums() const {
     return write ? write->mutation.quorums : read.quorums;
   }
@@ -193,11 +194,13 @@ struct ListingState {
   // Whether each partition is listed on all reachable owners instead of one. The four fields that
   // follow apply only in this case.
   bool wants_all_replicas = false;
-  bool replicas_agree = true;  // see ClientReply
+  bool replicas_agree = true;  // whether each partition's owners have reported equal clocks
   uint8_t min_responses = 1;   // the number of owners that must respond for each partition
   std::vector<NodeNumber> missing_nodes;  // unreachable owners, which are not waited for again
   uint32_t max_parts = 1;   // the number of partitions that may be queried concurrently
   bool needs_home = false;  // whether each partition is listed on its home (H1)
+  // The quorums that the owner that lists a partition obtains itself before it replies. They are 0
+  // (none) with `wants_all_replicas`, and for buckets other than Redis databases.
   OwnerQuorums quorums;
   VORDB_FIELDS(ListingState, bucket, replication_n, limit, parts, next_partition, keys, key_bytes,
                skipped_keys, wants_all_replicas, replicas_agree, min_responses, missing_nodes,
@@ -206,12 +209,12 @@ struct ListingState {
 
 // The state of the query for one partition of a key listing.
 struct ListingPart {
-  OpId listing = 0;   // the operation that holds the ListingState
-  std::string after;  // the listing resumes after this key; empty: at the first key
-  uint32_t limit = 0;
+  OpId listing = 0;    // the operation that holds the ListingState
+  std::string after;   // the listing resumes after this key; empty: at the first key
+  uint32_t limit = 0;  // the number of keys that the page lacked when this part began
   OwnerMask tried_owners = 0;
   HomeRoute home;
-  uint64_t retry_us = 0;
+  uint64_t retry_us = 0;  // the monotonic time at which the query is sent again
   bool is_done = false;
   std::vector<std::string> keys;
   std::string stopped_after;  // as in KeyListReply
@@ -248,8 +251,10 @@ struct RequestState {
   LockRequest locks;  // held until the reply is sent
   Operation operation = Operation::kPing;
   BucketType type = BucketType::kLww;
-  PlacementId placement;        // the key's partition and replication factor
-  bool is_uncontended = false;  // whether few requests were in flight when this one began
+  PlacementId placement;  // the key's partition and replication factor
+  // Whether few requests were in flight when this one began, so that its latency may count as that
+  // of an idle shard. exempt_transfer() clears it when the request waits for the ByteBudget.
+  bool is_uncontended = false;
   // Whether the request is left out of the concurrency limit, because it has had to wait for the
   // ByteBudget or for unresponsive replicas. It stays exempt until it ends.
   bool is_exempt = false;
@@ -260,8 +265,12 @@ struct RequestState {
   uint64_t deadline_us = 0;
   uint64_t now_ms = 0;             // reads: the time at which expiry is evaluated; 0: no expiry
   uint64_t partition_version = 0;  // the version of the owner sets that the request was sent with
-  BucketId quorum_bucket = 0;      // the bucket that raise_quorums() follows; 0: none
-  std::string database;            // the bucket's name, for a Redis write, to find it after a flush
+  // The bucket whose quorums raise_quorums() adopts. It is 0 if the request is not for a key, names
+  // its own quorum (w for a mutation, r for a read), or leaves its write quorum to the mutator.
+  BucketId quorum_bucket = 0;
+  // The bucket's name for a Redis write, and otherwise empty. A flush replaces the bucket with an
+  // empty one that has another ID, so a write in flight needs the name to find the new bucket.
+  std::string database;
   RequestTimer timer;
   Box<QuorumState> quorum;
   Box<ListingState> listing;

@@ -84,6 +84,7 @@ class LocalReplicas {
   void avoid(PlacementId placement, const Turn& turn);
   // Whether that time is still running, or the local disk is stalled.
   bool should_avoid(PlacementId placement, const Turn& turn) const;
+  // Whether no vnode is avoided. Ignores a stalled disk, and lags until remove_expired() is called.
   bool are_all_usable() const { return avoid_until_us_.empty(); }
   void remove_expired(uint64_t now_us);
 

@@ -41,6 +41,8 @@ ClientError malformed_error() {
           "send at most 10,000,000 bytes per key"};
 }
 
+// Copies the changes of `editor` into `edit`, with the times at which the key is due for garbage
+// collection before and after them.
 void add_changes(KeyEditor& editor, Edit& edit) {
   if (!editor.has_changes()) return;
   const KeyState& state = editor.state();
@@ -77,12 +79,13 @@ bool exceeds_dot_size(KeyEditor& editor) {
   return bytes > kMaxDotBytes;
 }
 
-// Like Program::run(). Sets `edit.next_run` or `edit.error` if the edits must be discarded.
+// Like Program::run(), for a program with scripts. The edits must be discarded if it sets
+// `edit.next_run` (a script needs members that are not loaded) or `edit.error` (it was aborted).
 std::optional<std::string> run_with_scripts(const Program& program, const KeyMutation& mutation,
                                             const LoadedKey& key, const WriteContext& context,
                                             KeyWriter& writer, Edit& edit) {
-  // Writes may skip their reads (be blind) only while no entries of removed members are stored. An
-  // empty summary then means that there is nothing to load.
+  // `allows_blind_writes` implies that no entries of removed members are stored, which the summary
+  // would not count. An empty summary then means that there is nothing to load.
   const bool has_all_members =
       context.allows_blind_writes && redis::Summary::stored_in(key.state) == redis::Summary{};
   redis::ScriptRunner scripts({.loaded = {key.selection, context.seed, context.script_cost},
@@ -162,7 +165,7 @@ class RedisType final : public DataType {
     // A transaction cannot be paginated.
     if (query.is_too_large || (query.has_more && program.is_transaction()))
       return ClientReply::from_error(redis::too_large_error());
-    // A page that ends after the highest position wraps around to 0, and is the last one.
+    // After the highest position, that of `page_end` wraps around to 0, so this is the last page.
     const std::string_view page_end = redis::position_of(query.page_end) == 0 ? "" : query.page_end;
     ClientReply reply = redis::to_client_reply(program.run(
         state, /*writer=*/nullptr,
@@ -237,8 +240,8 @@ class RedisType final : public DataType {
       // lacked members is repeated first, since its request for a purge rests on incomplete data.
       edit.needs_purge = writer.needs_purge() && !edit.next_run;
       if (edit.next_run || edit.error || edit.needs_purge) return edit;
-      // Only scripts, transactions and SPOP are checked, the latter two only if they involve enough
-      // bytes. The client's node has split other commands by size, and DEL is limited to a page.
+      // Only scripts, transactions and SPOP can change too much for one dot. The client's node has
+      // split other commands by size, and a step of DEL is limited to a page.
       const bool may_exceed_dot = program.has(redis::Command::kScript) ||
                                   program.is_transaction() ||
                                   key.selection.scan == MemberScan::kSample;
@@ -267,7 +270,8 @@ class RedisType final : public DataType {
 
   // ---- garbage collection
 
-  // Only reset subtotals are collected one by one, as in a counter. key_due_time() covers the rest.
+  // Only subtotals that were reset, for example by DEL, are collected one by one, as in a counter.
+  // key_due_time() covers the rest.
   std::optional<Hlc> due_time(std::string_view subkey, const crdt::Entry& entry) const override {
     crdt::EntryKind kind;
     if (!crdt::parse_kind(subkey, &kind) || kind != crdt::EntryKind::kRedisCounter)

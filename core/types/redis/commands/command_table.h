@@ -20,8 +20,8 @@ class Task;
 // The implementation of a single-key command. It runs on the data that was loaded for the key
 // (key_call.h), and must be deterministic.
 using KeyFunction = void(KeyCall&);
-// The implementation of any other command: a coroutine that runs on the client's node and may send
-// any number of single-key commands (core/redis/job.h).
+// The implementation of a command that is not exactly one single-key request: a coroutine that runs
+// on the client's node and may send any number of them (core/redis/job.h).
 using Procedure = Task(Job&, Arguments);
 
 // The category of a command in the Redis documentation.
@@ -70,7 +70,7 @@ struct Command {
     kOrdered = 256,
     kForSubscribers = 512,  // allowed on a RESP2 connection that has subscriptions
   };
-  // The indexes of the keys among the arguments. A negative `last` counts from the end.
+  // The keys are every `step`-th argument from `first` to `last` inclusive, or to the end if -1.
   struct KeyPositions {
     int8_t first = 0;  // 0: no keys, or an argument gives their number (EVAL, SINTERCARD)
     int8_t last = 0;
@@ -94,6 +94,7 @@ struct Command {
   bool runs_as_mutation() const { return has(kWrites) || has(kScript); }
   // The type whose members the command accesses. Meaningful only for set and hash commands.
   Type member_type() const { return group == CommandGroup::kSet ? Type::kSet : Type::kHash; }
+  // Whether this number of arguments, including the name, matches `arity`.
   bool accepts(size_t arguments) const {
     return arity < 0 ? arguments >= size_t(-arity) : arguments == size_t(arity);
   }
@@ -103,6 +104,7 @@ struct Command {
 std::span<const Command> all_commands();
 // Ignores case. Returns null for an unknown name.
 const Command* find_command(std::string_view name);
+// `container` is a command such as CONFIG, and must be an element of all_commands().
 std::vector<const Command*> subcommands_of(const Command& container);
 
 // Returns the command or subcommand that `arguments` invoke. If there is none, or the number of

@@ -19,7 +19,8 @@ char take_byte(std::string_view& pattern) {
   return byte;
 }
 
-// Matches one byte against the rest of a character class. An unclosed class ends with the pattern.
+// Removes a character class, whose `[` is already taken, from the pattern, and returns whether it
+// matches `c`. An unclosed class ends with the pattern.
 bool take_class(std::string_view& pattern, char c) {
   const bool is_negated = pattern.starts_with('^');
   if (is_negated) pattern.remove_prefix(1);

@@ -57,7 +57,7 @@ void del(KeyCall& call) {
   if (call.key.exists()) call.writer->remove_key();
 }
 
-// The key may be repeated, and counts each time.
+// EXISTS and TOUCH. All arguments name the same key here, and each repetition counts.
 void exists(KeyCall& call) {
   call.out.integer(call.key.exists() ? int64_t(call.args.size()) - 1 : 0);
 }

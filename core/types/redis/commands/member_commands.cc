@@ -24,8 +24,8 @@ std::string subkey_at(const KeyCall& call, size_t index) {
   return member_subkey(call.command.member_type(), call.args[index]);
 }
 
-// Sets a member, and returns whether it is new. A member that exists is written again, so that it
-// survives a concurrent removal.
+// Sets the member that argument `index` names, and returns whether it is new. A member that exists
+// is written again, so that it survives a concurrent removal.
 bool put_member(KeyCall& call, size_t index, std::string_view value) {
   const std::string member = subkey_at(call, index);
   const bool is_new = !call.key.member(member);
@@ -169,7 +169,8 @@ void random_members(KeyCall& call) {
       repeats ? call.key.members() : pick_members(call, uint64_t(*count));
   if (!has_count) return members.empty() ? call.out.null() : call.out.bulk(name_of(members[0]));
   const uint64_t total = repeats && !members.empty() ? uint64_t(-*count) : members.size();
-  // A mutation is limited by the shard's budget instead.
+  // With repetition, the size of the key does not bound the work, so a read has its own limit. A
+  // mutation is charged to the shard's ExpansionBudget instead.
   if (repeats && !call.writer) call.context.repeated_samples += total;
   if (call.context.repeated_samples > kMaxRepeatedSamples) return;  // the request is rejected
   const bool has_values = call.args.size() == 4;

@@ -12,11 +12,12 @@ namespace {
 
 // The total size of the versions of a string that one transaction may write, as with APPEND.
 constexpr size_t kMaxRewrittenBytes = 64 << 20;
-// A command such as HSCAN or SPOP visits all loaded members even if its reply is empty. An entry
-// counts as 2 bytes, plus its subkey for SSCAN and HSCAN, which may match it against a pattern.
+// Limits the work of commands such as HSCAN or SPOP, which visit all loaded members even if their
+// reply is empty. An entry counts as 2 bytes, plus its subkey for SSCAN and HSCAN, which may match
+// it against a pattern.
 constexpr size_t kMaxScannedBytes = 8 << 20;
 // An owner runs read-only transactions as their data arrives, without the budget per turn that it
-// has for writes. Each may therefore cost only a few pages.
+// has for writes. The commands of each may therefore visit only a few pages of entries in total.
 constexpr size_t kMaxReadOnlyVisits = 5 * kMaxPageMembers;
 
 size_t scanned_bytes(const Command& command, const KeyState& state) {
@@ -95,7 +96,8 @@ void add_scan(Selection& all, const Selection& next) {
       (is_first || (all.scan == MemberScan::kSample && all.begin == next.begin))) {
     all.scan = MemberScan::kSample;
     all.begin = next.begin;
-    // The samples share their slack, because each command visits all loaded members.
+    // Each limit includes kSampleSlack spare members. They are loaded only once, because each
+    // command picks from all loaded members.
     const uint64_t added = next.limit - (is_first ? 0 : kSampleSlack);
     all.limit = uint32_t(std::min<uint64_t>(all.limit + added, INT32_MAX));
     return;

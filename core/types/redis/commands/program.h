@@ -25,10 +25,12 @@ namespace vordb::redis {
 
 // The limits of a program. They bound the work of one event loop iteration and the size of a
 // replication message.
-inline constexpr size_t kMaxProgramMembers = 1000;
+inline constexpr size_t kMaxProgramMembers = 1000;  // distinct members, named or popped
 inline constexpr size_t kMaxProgramCommands = 10'000;
-// A command with more bytes is split by members. A transaction or a single value may be larger.
+// The client's node splits a command with more bytes into several that name fewer members. A
+// transaction or a single value may be larger.
 inline constexpr size_t kMaxProgramBytes = 3 << 20;
+// The limit on the encoded size of any program, even of one command.
 inline constexpr size_t kMaxTransactionOnKeyBytes = kMaxValueBytes + 2 * kMaxMemberBytes;
 inline constexpr size_t kMaxScriptBytes = 256 << 10;
 // The number of members that a command names, or the count of SPOP. It is at least 1.
@@ -48,8 +50,8 @@ bool has_one_key(const Command& command, Arguments arguments);
 // Whether the command returns members that it does not name.
 bool lists_members(const Command& command);
 
-// Extends the scan of a transaction so that it also serves the scan of `next`. Samples from the
-// same start add up. Any other scan makes the transaction load all members.
+// Extends the scan of a transaction, `all`, so that it also serves the scan of `next`. Samples of
+// random members from the same start add up. Any other scan makes it load all members.
 void add_scan(Selection& all, const Selection& next);
 // Extends a transaction's selection by one command. The named members are appended unsorted.
 void add_to_selection(Selection& all, const Command& command, Arguments arguments, uint64_t seed);
@@ -65,8 +67,9 @@ class CommandSequence {
   // `writer` must edit `state`; it may be null if no command writes.
   CommandSequence(const KeyState& state, KeyWriter* writer) : state_(state), writer_(writer) {}
 
-  // Returns null, or else describes the limit that the commands have exceeded, such as "14 MiB in a
-  // reply". The edits must then be discarded.
+  // Runs one command and appends its reply, which may be an error, to `out`. Returns null, or the
+  // limit that the commands have exceeded, such as "14 MiB in a reply". The edits must then be
+  // discarded.
   const char* run(const Command& command, Arguments arguments, RunContext& context,
                   ReplyWriter& out);
   // Makes the next command skip KeyWriter::begin_next_command(). Call at the start of a script, for
@@ -79,8 +82,8 @@ class CommandSequence {
   bool is_first_ = true;
   size_t rewritten_bytes_ = 0;
   size_t scanned_bytes_ = 0;
-  size_t visited_entries_ = 0;  // counted only without a writer
-  const crdt::Entry* last_string_ = nullptr;
+  size_t visited_entries_ = 0;                // counted only without a writer
+  const crdt::Entry* last_string_ = nullptr;  // the latest version counted in `rewritten_bytes_`
 };
 
 class Program {
@@ -91,7 +94,7 @@ class Program {
   // False if `encoded` is malformed, exceeds a limit or contains a command that is not a single-key
   // command. Only has(), runs_as_mutation() and returns_data() may be called on an invalid program.
   bool is_valid() const { return is_valid_; }
-  bool has(Command::Flag flag) const { return (flags_ & flag) != 0; }
+  bool has(Command::Flag flag) const { return (flags_ & flag) != 0; }  // in any command
   // Whether the request is a kRedisWrite rather than a kRedisRead. True even for EVAL_RO.
   bool runs_as_mutation() const { return has(Command::kWrites) || has(Command::kScript); }
   bool returns_data() const;  // whether a command needs the permission `read`
@@ -107,11 +110,13 @@ class Program {
   // Returns the members to load. `page_begin` is the subkey at which a paginated command such as
   // SMEMBERS continues, or empty for the first page.
   Selection select(std::string_view page_begin, uint64_t seed) const;
-  // Returns the replies of all commands, or nullopt if CommandSequence::run() has failed.
+  // Returns the concatenated replies of all commands, or nullopt if they exceed a limit of
+  // CommandSequence::run(). `state` must hold the header and the members that select() returned.
   std::optional<std::string> run(const KeyState& state, KeyWriter* writer,
                                  RunContext context) const;
 
  private:
+  // One command. This is unrelated to the steps of a deletion.
   struct Step {
     const Command* command = nullptr;
     ArgumentList arguments;

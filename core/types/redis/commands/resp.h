@@ -29,7 +29,8 @@ using ArgumentList = absl::InlinedVector<std::string_view, 6>;
 // Appends a command as an array of bulk strings.
 void append_command(Arguments arguments, std::string* out);
 std::string encode_command(Arguments arguments);
-// Decodes one such array and removes it from `input`. Returns false if it is malformed or empty.
+// Decodes one such array and removes it from `input`, into which `arguments` then point. Returns
+// false if it is malformed or empty.
 bool take_command(std::string_view& input, ArgumentList* arguments);
 
 // Appends replies to a string. RESP3 types are downgraded for RESP2.
@@ -37,13 +38,13 @@ class ReplyWriter {
  public:
   ReplyWriter(std::string* out, bool is_resp3) : out_(out), is_resp3_(is_resp3) {}
 
-  void status(std::string_view text);
+  void status(std::string_view text);  // a simple string; `text` must have no line breaks
   void ok() { out_->append("+OK\r\n"); }
   // `text` starts with the error code, such as "ERR". Line breaks are replaced with spaces.
   void error(std::string_view text);
   void integer(int64_t value) { header(':', value); }
   void bulk(std::string_view bytes);
-  // Plain text that a client may display unquoted.
+  // Plain text that a client may display unquoted. `format` must have three characters.
   void verbatim(std::string_view text, std::string_view format = "txt");
   void null() { out_->append(is_resp3_ ? "_\r\n" : "$-1\r\n"); }
   // Each must be followed by `count` replies, or `count` pairs of replies for a map.

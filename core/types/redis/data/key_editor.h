@@ -74,7 +74,7 @@ class KeyWriter {
         are_predecessors_sealed_(are_predecessors_sealed) {}
 
   const KeyState& state() const { return editor_.state(); }
-  // The highest timestamp used so far.
+  // The highest timestamp used so far. Each added hash field takes one, to record their order.
   Hlc hlc() const { return Hlc{std::min(hlc_.word + added_fields_, Hlc::kMaxWord)}; }
   // Call between the commands of a transaction, which need distinct timestamps.
   void begin_next_command();
@@ -84,12 +84,12 @@ class KeyWriter {
   // with a cutoff above all obsolete instances.
   void set_string(std::string_view value, uint64_t expires_at_ms);
   void set_expiry(const KeyView& key, uint64_t expires_at_ms);
-  // Call before set_expiry() if another owner may have extended the TTL: the full cutoff would hide
-  // that owner's later writes too (R9). The cutoff then covers only the instances that are obsolete
-  // at `stable_time`, and the entries of other expired ones are removed instead. If they include
-  // members, needs_purge() tells the caller to discard the edits, purge the key and start again. If
-  // members cannot be purged (`may_purge` is false, or there are too many), the full cutoff is
-  // used.
+  // Call before set_expiry() if another owner may have extended a TTL that has passed here: the
+  // full cutoff would hide that owner's later writes too (R9). The cutoff then covers only the
+  // instances that are obsolete at `stable_time`, before which expirations are certain. The entries
+  // of other expired instances are removed instead. If they include members, needs_purge() tells
+  // the caller to discard the edits, purge the key and start again. If members cannot be purged
+  // (`may_purge` is false, or there are too many), the full cutoff is used.
   void limit_cutoff(Hlc stable_time, bool may_purge) {
     stable_time_ = stable_time;
     may_purge_ = may_purge;
@@ -106,7 +106,8 @@ class KeyWriter {
   void remove_key();
   bool has_removed_key() const { return has_removed_key_; }
   // Makes remove_key() write a tombstone instead, which hides all older data of the key, even data
-  // that is not loaded or not yet received here. No further pages need to be deleted.
+  // that is not loaded or not yet received here. No further pages need to be deleted. It would hide
+  // concurrent writes too, so the key must have no other owner.
   void delete_with_tombstones() { uses_tombstones_ = true; }
 
   // Garbage-collects the header and the members in [begin, end), which must be fully loaded (R5).

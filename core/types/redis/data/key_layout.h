@@ -3,6 +3,7 @@
 //
 //   member    a set element or a hash field
 //   subtotal  an entry with one replica's increments of a string or hash field (INCR, HINCRBY)
+//   string    the entry that SET writes
 //   expiry    the entry that EXPIRE and PERSIST write
 //   header    the entries that belong to no member: the summary (summary.h), the string, the
 //             expiry entry and the string's subtotals
@@ -71,6 +72,7 @@ std::string_view members_end(Type type);
 
 // Returns the subkey of a set element, or of a hash field's value.
 std::string member_subkey(Type type, std::string_view name);
+// Returns the member_subkey() of the member that an entry, such as a subtotal, belongs to.
 using types::member_of;
 // Returns the name of the member that an entry belongs to.
 std::string_view name_of(std::string_view subkey);
@@ -79,7 +81,8 @@ std::string member_end(std::string_view member);
 
 // The subkey prefix of a string's subtotals. For a hash field, the prefix is its member_subkey().
 inline constexpr std::string_view kStringSubtotalPrefix = "\x05";
-// Returns a subtotal's subkey. A replica can have several per value, numbered by `index`.
+// Returns a subtotal's subkey. A replica can have several per value, numbered by `index`, because a
+// subtotal belongs to one instance, and concurrently created instances can all be in effect.
 std::string subtotal_subkey(std::string_view prefix, const crdt::ReplicaId& replica, uint8_t index);
 // Whether the subkey identifies a subtotal of a string or hash field.
 bool is_subtotal(std::string_view subkey);

@@ -5,15 +5,21 @@
 //
 // Overwriting or expiring a large set does not rewrite its members. Instead, each lifetime of a key
 // is an instance, identified by its creation timestamp. Members and subtotals record their
-// instance, and that of the string entry, which SET writes, is its own timestamp. An instance that
-// was overwritten or has expired is obsolete, and its entries are invisible.
+// instance. Each SET starts a new one, at the timestamp of the string entry that it writes. An
+// instance that was overwritten or has expired is obsolete, and its entries are invisible.
+//
+// Replicas that create a key concurrently start different instances. The newest one that is not
+// obsolete determines the type and the expiration time; ties go to the string, then the set. The
+// other instances of that type are visible too unless obsolete, and those of other types are
+// hidden.
 //
 // EXPIRE and PERSIST write the expiry entry. Besides the expiration time, it stores a cutoff
 // timestamp. Instances before the cutoff stay obsolete, so a later EXPIRE cannot revive them.
 //
-// Replicas that create a key concurrently start different instances. An expiration time therefore
-// applies to all instances before its horizon, which is that time or an earlier deletion of the
-// key. The expiration time in the string entry applies only to strings.
+// An expiration time applies to all instances before its horizon, which is that time or an earlier
+// deletion of the key. A replica that knows the time creates no instance before the horizon, except
+// by a SET, which replaces the time. Any other such instance is thus concurrent, and expires with
+// the rest of the key. The expiration time in the string entry applies only to strings.
 #pragma once
 
 #include <algorithm>
@@ -56,6 +62,8 @@ class KeyView {
 
   Type type() const { return type_; }
   bool exists() const { return type_ != Type::kNone; }
+  // The newest instance that is not obsolete, which new members and subtotals join; 0 if the key is
+  // absent.
   Hlc instance() const { return instance_; }
   // Unix time in milliseconds; 0 if the key is absent or does not expire.
   uint64_t expires_at_ms() const { return exists() ? expiry_of(type_, instance_) : 0; }
@@ -69,7 +77,8 @@ class KeyView {
   // is absent. `member` is a member_subkey(), and the member's entries must be loaded. The caller
   // must check the type of the key.
   std::optional<Value> member(std::string_view member) const;
-  // Returns the time at which a hash field was added, or nullopt if it is absent (R10).
+  // Returns the time at which a hash field was added, or nullopt if it is absent. The fields of a
+  // small hash are listed in this order (R10).
   std::optional<Hlc> added_at(std::string_view field) const;
   // Returns the subkeys of the loaded members that are visible, starting at the subkey `begin`.
   std::vector<std::string_view> members(std::string_view begin = {}) const;
@@ -101,12 +110,13 @@ class KeyView {
   bool has_pending_expiry() const { return expiry_.is_open && !has_passed(expiry_.expires_at_ms); }
   // Like can_drop_expiry(), for only the cutoff.
   bool can_clear_cutoff() const;
-  // Whether the expiry entry has no data left, but would still apply to a new instance. It must be
-  // deleted by a mutation before it can be dropped (R5). Use at_stable_time() here too.
+  // Whether no stored instance is before the expiry entry's horizon, but its time is still pending
+  // and would apply to a new instance, as after the removal of a set's last member. A mutation must
+  // delete the entry before it can be dropped (R5). Use at_stable_time() here too.
   bool is_expiry_abandoned() const;
   // Returns the earliest time at which one of the key's entries can be garbage-collected, or
-  // nullopt. Reset subtotals have their own due times and do not count. The result does not depend
-  // on the view's time.
+  // nullopt. Subtotals whose increments were all canceled (reset), as by DEL or HSET, are collected
+  // individually and do not count. The result does not depend on the view's time.
   std::optional<Hlc> due_time() const;
 
  private:

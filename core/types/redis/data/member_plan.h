@@ -10,7 +10,8 @@
 
 namespace vordb::redis {
 
-// Implements DataType::plan_members(). `context.header` must not be null.
+// Returns the storage reads that load the members in `selection`, for DataType::plan_members().
+// `context.header` must not be null.
 types::MemberPlan plan_members(const Selection& selection, const types::MemberContext& context);
 
 }  // namespace vordb::redis

@@ -18,7 +18,8 @@ char* map_pages(size_t bytes, int protection) {
   return pages == MAP_FAILED ? nullptr : static_cast<char*>(pages);
 }
 
-// Maps the arena at a multiple of 4 GiB, or anywhere if the address space is limited.
+// Maps the arena at a multiple of 4 GiB, or anywhere if the address space is limited, which gives
+// up the reproducible order of pairs(). Returns null if the system refuses the memory.
 char* map_arena() {
   constexpr size_t kBoundary = size_t{1} << 32;
   // Reserves enough address space to contain such a multiple, and then unmaps the excess.

@@ -66,6 +66,7 @@ class ReplyEncoder {
     return check_string(lua_, -1);
   }
 
+  // Leaves the field's value on the stack if it returns true.
   bool has_field(int table, const char* name, int type) {
     if (push_raw_field(lua_, table, name) == type) return true;
     lua_pop(lua_, 1);

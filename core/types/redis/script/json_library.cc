@@ -159,6 +159,7 @@ class JsonDecoder {
     lua_newtable(lua_);
     return true;
   }
+  // Moves the value at the top of the stack into the innermost unfinished table, if there is one.
   bool store() {
     charge(lua_, 10);
     if (next_indexes_.empty()) return true;

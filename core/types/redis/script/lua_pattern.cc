@@ -162,7 +162,8 @@ std::optional<LuaPattern::Span> LuaPattern::find(std::string_view text, size_t s
   return found;
 }
 
-// A pattern has no alternatives, so a later attempt overwrites the captures of an abandoned one.
+// Returns the end of the match that starts at `position`. Backtracking need not restore captures:
+// a pattern has no alternatives, so a later attempt overwrites the captures of an abandoned one.
 std::optional<size_t> LuaPattern::match_at(std::string_view text, size_t position, Charge charge) {
   choices_.clear();
   for (size_t index = 0;; ++index) {

@@ -17,7 +17,7 @@ class LuaPattern {
  public:
   struct Span {
     size_t begin = 0;
-    size_t end = 0;
+    size_t end = 0;            // exclusive; both are offsets in the text
     bool is_position = false;  // the capture "()"
   };
 
@@ -27,7 +27,7 @@ class LuaPattern {
   // Null unless the pattern is malformed, in which case find() must not be called. Such a pattern
   // fails when it is compiled, whereas Lua fails only when matching reaches the bad part.
   const char* error() const { return error_; }
-  bool is_anchored() const { return is_anchored_; }
+  bool is_anchored() const { return is_anchored_; }  // find() then matches only at `start`
 
   // Returns the first match at or after `start`, which is at most the size of `text`. Reports the
   // work to `charge` at short intervals, which may end the search with an exception.
@@ -58,7 +58,7 @@ class LuaPattern {
   };
   // A repetition that could also have matched another number of bytes.
   struct Choice {
-    size_t item = 0;
+    size_t item = 0;  // an index into `items_`
     size_t begin = 0;
     size_t end = 0;
   };

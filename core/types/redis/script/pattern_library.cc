@@ -54,7 +54,7 @@ class Search {
     return int(count);
   }
 
-  LuaPattern::Span match;
+  LuaPattern::Span match;  // set by the last successful find()
 
  private:
   lua_State* lua_;

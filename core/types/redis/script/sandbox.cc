@@ -21,8 +21,8 @@ constexpr uint64_t kStringBytesPerUs = 100;
 // Lua resizes a hash table within one instruction, which takes quadratic time if the keys were
 // chosen to collide. The limit still has room for the members of a key that a script lists.
 constexpr size_t kMaxTableNodes = 1 << 14;
-// The time to move 8,192 colliding keys, as the last doubling of a table does. More keys move at
-// once only if the size stays the same, and inserting them would have taken longer than this.
+// The time to move 8,192 colliding keys, as the last doubling of a table does. A resize to the same
+// size can move more, but inserting that many takes so long that this time cannot be reserved.
 constexpr uint64_t kMaxResizeUs = 160'000;
 
 // A hash table is recognized by the size of its allocation. Returns 0 for any other block.

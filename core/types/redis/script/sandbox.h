@@ -60,13 +60,15 @@ bool compile(lua_State* lua, std::string_view source);
 // Defines the base and string libraries. The others are opened on first use. Afterwards, a script
 // can neither read an undefined global variable nor create one, so set others with lua_rawset().
 void open_libraries(lua_State* lua);
-// Both modify or fill the table at the top of the stack.
+// These set the functions of `string` and `cjson` in the table at the top of the stack.
 void replace_pattern_functions(lua_State* lua);
 void add_json_functions(lua_State* lua);
 
+// Sets fields of the table at the top of the stack. A null function removes its field.
 void set_functions(lua_State* lua, std::initializer_list<luaL_Reg> functions);
 
-// The result is valid until the end of the run, because nothing is collected.
+// Converts a number in place, and raises an error for any other value that is not a string. The
+// result is valid until the end of the run, because nothing is collected.
 inline std::string_view check_string(lua_State* lua, int index) {
   size_t size = 0;
   const char* const data = luaL_checklstring(lua, index, &size);

@@ -28,7 +28,7 @@ struct ScriptInvocation {
 using ScriptCommandHandler =
     absl::FunctionRef<void(Arguments command, bool is_read_only, ReplyWriter& out)>;
 
-// Writes exactly one reply. If `budget` is aborted afterwards, the output must be discarded.
+// Writes exactly one reply, unless `budget` is aborted on return. `out` must then be discarded.
 void run_script(const ScriptInvocation& script, ScriptCommandHandler handle_command,
                 ScriptBudget& budget, ReplyWriter& out);
 

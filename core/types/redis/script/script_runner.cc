@@ -16,7 +16,7 @@ namespace {
 // A loop over many members then takes two runs instead of one per member.
 constexpr uint64_t kLookaheadInstructions = 500'000;
 constexpr uint64_t kInstructionsPerLoadedEntry = 100;
-// A name is held by the runner, by the selections of this run and the next, and by its entry.
+// A member's name is held by the runner, the selections of this run and the next, and its entry.
 constexpr uint64_t kCopiesPerName = 4;
 constexpr size_t kMaxCaughtErrors = 4;
 
@@ -159,7 +159,7 @@ void ScriptRunner::add_caught_errors(std::string& replies) const {
   }
 }
 
-// The limits are those of a transaction on one key.
+// Counts a command against the limits of a transaction on one key. Returns false after an abort.
 bool ScriptRunner::try_charge(const Command& command, Arguments arguments) {
   if (++calls_ > kMaxProgramCommands) budget_.abort(script_limit_error("10,000 commands"));
   if (command.has(Command::kWrites)) {
@@ -210,7 +210,8 @@ bool ScriptRunner::try_require_data(const Command& command, Arguments arguments,
   return !budget_.is_aborted();
 }
 
-// After a miss or with a scan, the script may already have changed a member outside the selection.
+// Loads nothing after a miss or with a scan, because the script may then already have changed a
+// member outside the selection.
 bool ScriptRunner::try_load_member(const std::string& member) {
   Selection& loaded = inputs_.loaded.selection;
   if (has_missed_ || loaded.scan != MemberScan::kNone || !load_member_(member)) return false;

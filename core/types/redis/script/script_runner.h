@@ -1,7 +1,8 @@
-// Executes the Lua scripts of one program, and the commands that they call (L1, L2). A script may
-// access only the program's key, and the members that it needs are not known beforehand. The runner
-// loads those that are in memory, and collects the others, so that the program can be run again.
-// Such an access to data that is not loaded is a miss. A run with a miss is discarded.
+// Executes the Lua scripts in one run of a program (the commands of one request), and the commands
+// that they call (L1, L2). A script may access only the program's key, and the members (set
+// elements or hash fields) that it needs are not known beforehand. The runner loads a named member
+// on demand if it can do so without waiting. Any other access to data that is not loaded is a miss.
+// A run with a miss is discarded, and a new runner repeats it once the missed data is loaded.
 #pragma once
 
 #include <cstdint>
@@ -18,15 +19,18 @@ namespace vordb::redis {
 
 class ScriptRunner {
  public:
+  // The runner modifies its copies of `loaded` and `needed` during the run.
   struct Inputs {
-    ScriptProgress loaded;           // the loaded selection, and the cost of the earlier runs
-    Selection needed;                // the selection of the program's other commands
+    // The loaded selection, the seed and the cost of the earlier runs. Gains each member that is
+    // loaded on demand.
+    ScriptProgress loaded;
+    Selection needed;  // what the program's other commands need; gains the scripts' scans
     bool is_scan_truncated = false;  // the key is too large for the selection's scan
-    bool has_all_members = false;    // the key stores no members, not even removed ones
+    bool has_all_members = false;    // nothing can miss: no members are stored, even removed ones
     bool is_disk_low = false;        // a command that adds data aborts the script
   };
 
-  // See types::MemberLoader.
+  // Loads a member by its subkey. After it returns false, it must not be called again.
   using MemberLoader = absl::FunctionRef<bool(const std::string& member)>;
 
   ScriptRunner(Inputs inputs, KeyWriter& writer, Clock& clock, MemberLoader load_member);
@@ -34,14 +38,15 @@ class ScriptRunner {
   // Executes EVAL or EVAL_RO.
   void evaluate(KeyCall& call);
 
-  // If either of these two has a result, the edits and replies must be discarded.
-  // Returns the inputs of the next run, if a command has needed more data.
+  // If either of these two has a result, the edits and replies must be discarded. next_run() takes
+  // precedence, because the error of a run with a miss may be due only to the missing data.
+  // Returns Inputs::loaded for the next run, if this one has had a miss.
   std::optional<ScriptProgress> next_run() const;
   // The Redis error if a script was aborted, and otherwise an empty string.
   const std::string& error() const { return budget_.error(); }
 
-  ScriptCost cost() const { return budget_.cost(); }
-  // Adds the errors for unsupported commands that `replies` lacks; see caught_errors.h.
+  ScriptCost cost() const { return budget_.cost(); }  // includes the earlier runs
+  // Prepends the errors for unsupported commands that scripts have caught; see caught_errors.h.
   void add_caught_errors(std::string& replies) const;
 
  private:
@@ -62,9 +67,10 @@ class ScriptRunner {
   const bool is_scan_empty_;                  // the key has no members that a scan could load
   std::set<std::string> members_;             // the subkeys that the scripts have named
   std::set<std::string> unsupported_errors_;  // encoded in RESP
-  size_t popped_members_ = 0;
-  size_t calls_ = 0;
-  size_t written_bytes_ = 0;
+  // These cover all scripts of this run. Unlike instructions and time, they restart with each run.
+  size_t popped_members_ = 0;  // SPOP's counts; with `members_`, at most kMaxProgramMembers
+  size_t calls_ = 0;           // commands on the key; at most kMaxProgramCommands
+  size_t written_bytes_ = 0;   // writes' arguments after the key; at most kMaxTransactionOnKeyBytes
   bool has_missed_ = false;
 };
 

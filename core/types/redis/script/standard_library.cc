@@ -228,7 +228,7 @@ int to_hex(lua_State* lua) {
 
 // ---- global variables
 
-// Pushes the library's table.
+// Creates the global table `name`, fills it with `open` unless that is null, and pushes it.
 void open_library(lua_State* lua, const char* name, lua_CFunction open) {
   // The library adds its functions to this table, so it does not have to create a global variable.
   lua_newtable(lua);
