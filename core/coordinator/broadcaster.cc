@@ -14,6 +14,7 @@ namespace {
 constexpr uint64_t kBroadcastWindowBytes = 8 << 20;
 // An unreachable member is sent about this much per tick, because it may have returned already.
 constexpr uint64_t kUnavailableWindowBytes = 32 << 10;
+// Part of the peer protocol, because senders and receivers both compute offsets with it.
 constexpr uint64_t kPublicationOverheadBytes = 64;
 constexpr uint64_t kBroadcastTimeoutUs = 1'000'000;
 constexpr uint64_t kQueryRetryUs = 200'000;
@@ -74,7 +75,7 @@ void Broadcaster::submit(ClientRequest&& request, Turn& turn) {
 
 void Broadcaster::tick(Turn& turn) {
   // Forget removed members, but keep their streams, whose last publications may still arrive. Also
-  // forget this node: it rejoins under a new member number, which it may have taken for a peer's.
+  // forget this node's own number: after a rejoin, it may have recorded its new one as a peer's.
   std::erase_if(receivers_, [&](const auto& row) {
     return row.first == turn.node || !turn.configuration.is_member(row.first);
   });
@@ -349,7 +350,9 @@ void Broadcaster::receive(Broadcast&& message, Turn& turn) {
     return enqueue(*message.client, message.shard, std::move(message.command), turn);
   // A member's query, to which the driver responds.
   if (message.query != 0) return turn.env.network.deliver_broadcast(message);
-  // An acknowledgement to this node would be taken for the driver's report, and cause another one.
+  // This node's own messages, which occur after a rejoin (see tick()), arrive with `from` 0. So
+  // would their acknowledgement, which would be taken for the driver's report and be acknowledged
+  // again.
   if (message.from == 0 || message.from == turn.node) return;
   // A member's publication or probe. One with an offset that was already passed is not delivered.
   processes_[message.from].was_available = true;

@@ -66,7 +66,8 @@ struct Component {
   // becomes kUnknown, which tells the client that the mutation may have taken effect.
   void fail(OpId op, ClientError error);
 
-  // Whether other owners are preferred: the local vnode has just rejected a write, or is stalled.
+  // Whether other owners are preferred: the local vnode has recently failed a mutation as not ready
+  // or corrupt, or this node's disk is stalled.
   bool should_avoid_local(PlacementId placement) const {
     return shared.local_replicas.should_avoid(placement, turn);
   }

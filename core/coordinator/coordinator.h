@@ -22,7 +22,7 @@
 //   state/             the state of a request, quorums, and the choice of replicas
 //
 // Invariants of the requests for one key (C11 to C16 in docs/internals/membership.md):
-// - When the owners of a partition change, so does its partition version, and a pending request
+// - A partition's version changes with its owners, its home or the quorums. A pending request then
 //   starts a new attempt with a new operation ID. Late responses to the old attempt are ignored. A
 //   mutation that was already sent must not be executed twice, so it keeps its ID until the
 //   executing owner replies. Its acknowledgements are then collected again under a new ID.
@@ -80,7 +80,7 @@ class Coordinator {
   // Returns the state of the operation that a response from another node refers to. The simulator
   // uses it to classify messages.
   ReceiverState state_for(const pb::PeerMessage& response) const;
-  // Adapts the pending requests for one key to new owners, removed members and dropped buckets.
+  // Adapts all pending single-key requests to new owners, removed members and dropped buckets.
   void configuration_changed(Turn& turn);
   // Call on shard 0 when a member has a new process, to detect lost pub/sub messages.
   void endpoints_changed(Turn& turn) { shared_.broadcaster.check_processes(turn); }

@@ -3,10 +3,10 @@
 // W + R <= N, the owners are instead tried one at a time. If the one that responds is *stale* (it
 // may still lack writes), another one is read too, if possible, and the responses are merged (D18).
 //
-// If W + R > N, a read is normally *strict* (see plan_merge()): the client gets its reply once W
-// owners hold each merged entry (C15). Unless the responses show that, a *write-back* first copies
-// the entries to them (repairer.h). A strict read waits for W responses even if R is lower, because
-// that usually saves the write-back.
+// If W + R > N, a read is *strict*, unless its `r` is below the bucket's R, or is 1 on a sole owner
+// or in a backup: the client gets its reply once W owners hold each merged entry (C15). Unless the
+// responses show that, a *write-back* first copies the entries to them (repairer.h). A strict read
+// waits for W responses even if R is lower, because that usually saves the write-back.
 //
 // The size of a response is unknown in advance. An owner whose response would exceed the read's
 // `max_bytes` shortens a page, or else returns only the size to allow for. The read is then
@@ -18,9 +18,10 @@
 // allows stale reads or sets `all_replicas`. With that option, which backups use, a read waits for
 // all reachable owners.
 //
-// A mutation may begin with a quorum read too, if it depends on the key's state (C16), or after a
-// rejection (the *read first* of node_context.h). The merged responses then go to the Writer, which
-// has other owners send missing entries to the *mutator*, the executing owner.
+// A mutation may begin with a quorum read too, if it depends on the key's state (C16), or if an
+// owner has rejected it because it may lack writes (the *read first* of node_context.h). The merged
+// responses then go to the Writer, which has other owners send missing entries to the *mutator*,
+// the executing owner.
 #pragma once
 
 #include <string_view>
@@ -71,8 +72,10 @@ class Reader : Component {
   void handle_home_rejection(OpId op, KeyReadReply&& reply);
   void handle_single_read(OpId op, KeyReadReply&& reply);
   void handle_quorum_read(OpId op, KeyReadReply&& reply);
+  // True if the request has continued or failed; false if it needs more responses.
   bool try_merge_reads(OpId op);
   void complete_program(OpId op, KeyReadReply&& reply);
+  // True if the reply is ready; false if a write-back or another read has begun.
   bool try_complete_read(OpId op, const MergedResponses& merged);
   // For an empty later page of a set, reads again to tell "no more elements" from "no such set".
   // Returns true if it has started a read, and false if `reply` is final.

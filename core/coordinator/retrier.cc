@@ -165,11 +165,13 @@ void Retrier::apply_configuration(OpId op) {
   const BucketId bucket = quorum.write ? quorum.write->mutation.bucket : quorum.read.bucket;
   // The ID is 0 for an applied local mutation that the coordinator kept no copy of.
   if (bucket != 0 && !turn.configuration.bucket(bucket)) {
-    // Only a Redis write sets `database`, and it can continue only if a flush has replaced it.
+    // Only a Redis write remembers its bucket's name. It can continue only if a flush has created a
+    // new bucket of that name.
     if (!pending.current_database(turn.configuration)) return fail_bucket_dropped(op);
     // A Redis write overlaps a flush. If it has a result, it took effect just before the flush.
     // Otherwise it moves to the new bucket: now, or after its wait for a reservation. One that was
     // sent (kMutating) first awaits its reply, because the old bucket may have executed it.
+    // kWritingBack is also the stage in which owners vote on a disputed removal, before any reply.
     if (quorum.stage == Stage::kCollecting ||
         (quorum.stage == Stage::kWritingBack && !quorum.reads.is_checking_removal()))
       return finish(op, std::move(quorum.reply));
@@ -184,6 +186,7 @@ void Retrier::apply_configuration(OpId op) {
     return;
   }
   quorum.sets = sets;
+  // Raising a bucket's quorums changes the version of every partition, so it ends up here (C39).
   pending.raise_quorums(turn.configuration);
   quorum.tried_owners = quorum.reads.outvoted_owners = quorum.retry_round = 0;
   quorum.home.reset();

@@ -109,7 +109,7 @@ class RequestParser {
   Status fail(std::string_view problem);
   Status complete(size_t consumed_bytes, std::string_view encoded);
 
-  size_t offset_ = 0;       // where the next bulk string starts
+  size_t offset_ = 0;       // where parsing resumes
   int64_t remaining_ = -1;  // bulk strings left to parse; negative until the array length is read
   size_t expected_bytes_ = 0;
   size_t consumed_bytes_ = 0;
