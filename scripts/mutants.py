@@ -171,7 +171,7 @@ class Runner:
                          "--jobs", self.options.jobs, "--keep", "", "--json", timeout=CHECK_TIMEOUT_SECONDS)
             if not result.stdout.startswith("{"):
                 raise Inconclusive(f"exit code {result.returncode}: {result.stderr[:200]}")
-            for seed in (seed for seed in json.loads(result.stdout)["seeds"] if seed["outcome"] == "violation"):
+            for seed in (seed for seed in json.loads(result.stdout)["seeds"] if seed["outcome"] == "VIOLATION"):
                 violated = seed["reason"].split(":")[0]
                 violated = "abort" if "signal" in violated else violated
                 if violated not in mutant.properties:
