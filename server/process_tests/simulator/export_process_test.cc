@@ -19,7 +19,8 @@ using Json = nlohmann::json;
 const std::string kSim = std::string(VORDB_BIN_DIR) + "/vordb-sim ";
 const std::string kScenario = std::string(VORDB_SOURCE_DIR) + "/scenarios/three-node-crashes.json";
 const std::string kShort =
-    " --set duration_ms=300 --set settle_ms=0 --set clients.count=3 --seed 3 ";
+    " --set duration_ms=300 --set settle_ms=0 --set clients.count=3 --seed 3 "
+    "--set faults.swarm=false --set faults.loss_every_ms=30 ";
 constexpr int kUsage = 2;
 
 struct RecordedRun {
