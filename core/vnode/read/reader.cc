@@ -33,6 +33,15 @@ bool is_page(const Selection& selection) {
   return selection.scan == MemberScan::kPage && selection.limit != 0;
 }
 
+// Whether an uncommitted mutation may have renewed the key before its durable state expired.
+// Showing the expiration would order the read both before and after that mutation (H6).
+bool may_be_renewed(const SharedState& vnode, BucketId bucket, std::string_view key,
+                    const KeyState& state, uint64_t now_ms) {
+  return now_ms != 0 && !vnode.uncommitted.empty() &&
+         expires_between(state, std::min(vnode.uncommitted.lowest_hlc().ms(), now_ms), now_ms) &&
+         vnode.uncommitted.has_entries_of(bucket, key);
+}
+
 }  // namespace
 
 // The function is re-entered after each disk read. It then skips steps 1 and 2.
@@ -166,7 +175,9 @@ std::optional<CachedKey> Reader::find_cached(const CachedRead& read) {
       turn.env.buggify(VnodeFaultPoint::kBypassCacheOnRead))
     return std::nullopt;
   const uint64_t now_ms = read.now_ms == 0 ? 0 : vnode.time.last().ms();
-  if (needs_durable_hlc(*state, now_ms)) return std::nullopt;
+  if (needs_durable_hlc(*state, now_ms) ||
+      (!read.wants_context && may_be_renewed(vnode, read.bucket, read.key, *state, now_ms)))
+    return std::nullopt;
   if (!read.wants_context) return CachedKey{state, {}, now_ms};
   std::string context = make_causal_token(*state, now_ms, *vnode.durable.token(vnode.id));
   return CachedKey{state, std::move(context), now_ms};
@@ -224,6 +235,8 @@ void Reader::send_reply(ReadTask& task, const std::shared_ptr<const KeyState>& s
     reply.state = state;
     reply.context = make_causal_token(*state, expiry_now_ms, *task.token, may_be_newer);
     reply.base = std::move(task.base);
+  } else if (may_be_renewed(vnode, read.bucket, read.key, *state, expiry_now_ms)) {
+    return vnode.uncommitted.newest_group()->deferred_reads.push_back(std::move(read));
   } else {
     types::ReadQuery query = types::ReadQuery::of(read);
     query.now_ms = reply.now_ms;

@@ -81,6 +81,10 @@ TEST_CASE("swarm: regression seeds with randomized knobs and fault points" *
           doctest::test_suite("long")) {
   for (const char* seed : {"6200036", "6200084"})
     check_passes(std::string("--set duration_ms=4000 --seeds ") + seed + ".." + seed);
+  // A read showed a Redis key as expired although an uncommitted write had removed its TTL.
+  check_passes(
+      "--set duration_ms=3000 --set faults.sync_failure_every_ms=1000 --seeds "
+      "1593434718..1593434718");
   // A counter was read while it was partially deleted.
   check_passes("--seeds 40333532..40333532");
   check_passes("--set duration_ms=4000 --seeds 6200072..6200072", "ttl-and-deletes");
