@@ -23,7 +23,7 @@ bool DeferredMessages::try_add(ReceivedMessage& received) {
   if (!message.delta().is_deferrable()) return false;
   partitions_.set(message.partition() % partitions_.size());
   bytes_ += received.bytes;
-  messages_.push_back(std::move(received));
+  messages_.push_back(std::exchange(received, ReceivedMessage{received.addressing}));
   if (spare_arenas_.empty()) return true;
   received.arena = std::move(spare_arenas_.back());
   spare_arenas_.pop_back();
