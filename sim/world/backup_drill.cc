@@ -326,8 +326,6 @@ void BackupDrill::begin_audit(bool is_healthy) {
     if (is_healthy && has_quorum && !dumped_.empty()) check_rejected_loads();
     Contents copy;
     if (!is_loaded_ || !run("reads", [&] { return !(copy = read_copy()).empty(); })) return;
-    // These reads may be the first to find that the only replica is corrupt.
-    if (is_excused_) return findings_.record_excuse(Property::kBackupComplete);
     findings_.record_check(Property::kBackupComplete, !dumped_.empty());
     for (const auto& [key, value] : copy) {
       if (value != dumped_[key])
