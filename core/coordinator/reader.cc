@@ -540,10 +540,7 @@ bool Reader::try_complete_read(OpId op, const MergedResponses& merged) {
   }
   quorum.stage = Stage::kWritingBack;
   quorum.push.entry_holders = holders;
-  // `holders` have all entries to write back, so one sender among them suffices. If there is none,
-  // every responder sends its copies, which the targets merge into the same result.
-  quorum.push.senders =
-      holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.reads.responders;
+  quorum.push.senders = choose_senders(holders, quorum, turn);
   Repairer(*this).push_entries(op);
   return false;
 }

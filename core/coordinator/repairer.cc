@@ -38,9 +38,10 @@ ClientError replicas_differ() {
   return error;
 }
 
-OwnerMask pick_owner(OwnerMask mask, const OwnerSets& sets, const Turn& turn) {
-  const OwnerMask self = sets.bit(turn.node) & mask;
-  return self != 0 ? self : OwnerMask{1} << std::countr_zero(mask);
+OwnerMask choose_senders(OwnerMask holders, const QuorumState& quorum, const Turn& turn) {
+  if (holders == 0) return quorum.reads.responders;
+  const OwnerMask self = quorum.sets.bit(turn.node) & holders;
+  return self != 0 ? self : OwnerMask{1} << std::countr_zero(holders);
 }
 
 void Repairer::read_repair(const RequestState& pending, const MergedResponses& merged) {
@@ -56,8 +57,7 @@ void Repairer::read_repair(const RequestState& pending, const MergedResponses& m
   if (push.subkeys.empty()) return;
   ++shared.read_repairs;
   // If no owner has everything, all responders send their entries to each other.
-  const OwnerMask senders =
-      holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.reads.responders;
+  const OwnerMask senders = choose_senders(holders, quorum, turn);
   push.shard = shared.shard;
   push.partition_version = quorum.sets.partition_version;
   push.placement = pending.placement;
@@ -100,8 +100,7 @@ bool Repairer::try_check_removals(OpId op, MergedResponses& merged) {
       Box<RemovalCheck>({contestants, std::vector<OwnerMask>(quorum.sets.nodes.size())});
   quorum.stage = Stage::kWritingBack;
   quorum.push.entry_holders = holders;
-  quorum.push.senders =
-      holders != 0 ? pick_owner(holders, quorum.sets, turn) : quorum.reads.responders;
+  quorum.push.senders = choose_senders(holders, quorum, turn);
   push_entries(op);
   check_push_acks(op);  // a majority may have the removal already
   return true;

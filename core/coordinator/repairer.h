@@ -54,7 +54,9 @@ class Repairer : Component {
 // The error for a key whose replicas differ although they have merged the same mutations.
 ClientError replicas_differ();
 
-// Picks one owner from `mask`, which must not be empty, to send entries, preferring this node.
-OwnerMask pick_owner(OwnerMask mask, const OwnerSets& sets, const Turn& turn);
+// Returns the senders of a push. One of the `holders` of all entries suffices, preferably this
+// node. Without a holder, every responder sends its copies, which the targets merge into the same
+// result.
+OwnerMask choose_senders(OwnerMask holders, const QuorumState& quorum, const Turn& turn);
 
 }  // namespace vordb::coordinator

@@ -334,9 +334,7 @@ bool Writer::try_confirm_mutator(OpId op, const MergedResponses& merged) {
   }
   if (quorum.push.subkeys.empty()) return true;
   quorum.stage = Stage::kRepairingOwner;
-  quorum.push.senders = quorum.push.entry_holders != 0
-                            ? pick_owner(quorum.push.entry_holders, quorum.sets, turn)
-                            : quorum.reads.responders;
+  quorum.push.senders = choose_senders(quorum.push.entry_holders, quorum, turn);
   Repairer(*this).push_entries(op);
   return false;
 }
