@@ -79,7 +79,7 @@ void ShardNetwork::append_encoded(Peer& peer, const pb::PeerMessage& message) {
   if (peer.messages == 0) peers_to_flush_.push_back(&peer);
   peer.payload += encoded_message_;
   ++peer.messages;
-  if (!message.delta().is_deferrable()) peer.is_due = has_due_peer_ = true;
+  if (!message.delta().is_deferrable()) peer.is_due = true;
   if (peer.payload.size() >= (peer.is_distant_data ? kDistantFlushBytes : kPeerFlushBytes)) {
     flush_peer(peer);
     std::erase(peers_to_flush_, &peer);
@@ -134,7 +134,6 @@ void ShardNetwork::flush_deferred() {
 }
 
 void ShardNetwork::flush() {
-  has_due_peer_ = false;
   for (Peer* peer : peers_to_flush_) {
     if (peer->is_due) flush_peer(*peer);
   }

@@ -6,6 +6,7 @@
 // Deferrable deltas (H10) stay in the buffer until another message follows, or flush_deferred().
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -47,7 +48,9 @@ class ShardNetwork final : public Network {
   void reply_to_operator(ClusterChangeReply&& reply) override;
 
   // Whether flush() has anything to send.
-  bool has_messages() const { return has_local_messages_ || has_due_peer_; }
+  bool has_messages() const {
+    return has_local_messages_ || std::ranges::any_of(peers_to_flush_, &Peer::is_due);
+  }
   // Sends the buffered messages to other shards and nodes. Called at the end of a turn.
   void flush();
   // After flush(), these concern the deltas that it has left.
@@ -73,7 +76,6 @@ class ShardNetwork final : public Network {
   Routes routes_;
   std::vector<std::vector<Envelope>> outboxes_;  // indexed by destination shard
   bool has_local_messages_ = false;
-  bool has_due_peer_ = false;
   std::map<NodeNumber, Peer> members_;
   std::map<NodeNumber, Peer> distant_members_;  // their buffers for everything but membership
   std::map<std::string, Peer, std::less<>> non_members_;  // keyed by address
