@@ -317,8 +317,8 @@ void Broadcaster::check_absences(Turn& turn) {
       process.absent_ticks = 0;
     }
     if (turn.configuration.is_member(node) && turn.peers.is_available(node)) {
-      // A starting node discards publications and may suspect nobody yet, so only normal service
-      // counts. Otherwise it would report a loss for a member that was down all along.
+      // A starting node discards publications and may not suspect any member yet, so only normal
+      // service counts. Otherwise it would report a loss for a member that was down all along.
       process.was_available |= turn.service == ServiceLevel::kNormal;
       process.absent_ticks = 0;
     } else if (process.was_available && !process.has_ended &&

@@ -92,8 +92,8 @@ uint8_t Reader::plan_program(AdmittedRequest& request, const Bucket& bucket,
                    .plan_read(types::ReadQuery::of(read), turn.env.random)
                    .selection.member_count();
   read.quorums = owner_quorums(bucket, request.r);
-  // With a read quorum of at most 1, both quorums are dropped in two cases: a sole owner has nobody
-  // to wait for, and a backup with r = 1 must work without W owners when only one replica is left.
+  // With a read quorum of at most 1, both quorums are dropped in two cases: a sole owner has no
+  // peers, and a backup with r = 1 must work without W owners when only one replica is left.
   if (read.quorums.read <= 1 &&
       (is_sole_owner(read.placement, turn) || (request.all_replicas && request.r == 1)))
     read.quorums = {};

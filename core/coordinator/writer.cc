@@ -253,7 +253,7 @@ void Writer::adopt_new_owners(OpId op) {
   } else if (quorum.stage == Stage::kWaiting) {
     write(renew_id(op), WriteStep::kChooseOwner);
   } else {
-    // The quorum read, its removal check (repairer.h) or the push to the mutator was under way.
+    // The quorum read, its removal check (repairer.h) or the push to the mutator was in flight.
     Reader(*this).begin_quorum_read(renew_id(op));
   }
 }
@@ -513,7 +513,7 @@ void Writer::handle_local_reply(KeyMutationReply&& reply) {
       pending.quorum =
           plan_mutation(std::move(*reply.mutation), *bucket, /*w=*/1, /*read_first=*/false, turn);
       pending.raise_quorums(turn.configuration);
-      // HomeRoute needs the rejecting owner. Other mutations choose their mutator anew.
+      // HomeRoute needs the rejecting owner. Other mutations choose their mutator again.
       if (pending.quorum->home.is_required()) pending.quorum->write->mutator = turn.node;
       reply.mutation = {};
       return handle_rejection(std::move(reply));

@@ -48,7 +48,7 @@ class Writer : Component {
   // idempotency key (kMutating), or requests the missing acknowledgements (kCollecting).
   void retry(OpId op);
   // Repeats the current stage with the new owners in QuorumState::sets (C11). A mutation that was
-  // sent is not executed again: only its acknowledgements are collected anew.
+  // sent is not executed again: only its acknowledgements are collected again.
   void adopt_new_owners(OpId op);
   // Restarts a Redis write in the bucket that has replaced its own. Any other mutation on a dropped
   // bucket, or one whose bucket has no replacement, fails.

@@ -69,8 +69,8 @@ TEST_CASE("debugger: reports the input, changes and causes of an event") {
   CHECK(debugger.state(1, 100).size() > 10);
 }
 
-// Advances from `event` until a peer message is in flight, and returns that message.
-// Finds a delta, whose loss has consequences. The digest of a message's event is its type.
+// Advances from `event` until a delta, whose loss changes the run, is in flight, and returns it.
+// The digest of a message's event is its type.
 Debugger::PendingEvent go_to_message(Debugger& debugger, uint64_t event) {
   for (;; ++event) {
     debugger.go_to(event);

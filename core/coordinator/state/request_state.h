@@ -31,7 +31,7 @@
 
 namespace vordb::coordinator {
 
-// What a request waits for. The values are not in order of time. Nothing is applied until a
+// The wait states of a request, not in chronological order. Nothing is applied until a
 // mutation is sent, in kMutating.
 enum class Stage : uint8_t {
   kReadingOne,      // trying one owner at a time until one responds

@@ -8,7 +8,7 @@
 namespace vordb {
 namespace {
 
-// A batch takes about a millisecond, during which the shard's clients wait.
+// The shard's clients wait while a batch is merged.
 constexpr size_t kMaxDeferredMessages = 64;
 constexpr size_t kMaxDeferredBytes = 32 << 10;
 

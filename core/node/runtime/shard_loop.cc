@@ -69,7 +69,7 @@ void ShardLoop::deliver(std::vector<Envelope> messages) {
   loop_.post([this, messages = std::move(messages)]() mutable {
     runner_.sample_clock();
     for (Envelope& envelope : messages) {
-      // A fallback may follow, and should see all that the failed home has sent.
+      // A fallback may follow, and should see the failed home's last deltas.
       if (std::holds_alternative<LinkChanged>(envelope.message) ||
           std::holds_alternative<PeerHealth>(envelope.message))
         release_deferred();

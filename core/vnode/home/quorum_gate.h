@@ -7,8 +7,8 @@
 //   reply.
 //
 // This vnode counts as one owner, and a moving partition needs both quorums in both owner sets.
-// Only the dots of this site count. All that wait in one turn share a *round*: one probe to each
-// owner.
+// Only the dots of this site count. The requests and replies of one turn share a *round*: one probe
+// to each owner.
 #pragma once
 
 #include <cstdint>

@@ -35,8 +35,8 @@ bool is_page(const Selection& selection) {
 
 // Whether an uncommitted mutation may have renewed the key before its durable state expired.
 // Showing the expiration would order the read both before and after that mutation (H6).
-bool may_be_renewed(const SharedState& vnode, BucketId bucket, std::string_view key,
-                    const KeyState& state, uint64_t now_ms) {
+bool has_uncommitted_renewal(const SharedState& vnode, BucketId bucket, std::string_view key,
+                             const KeyState& state, uint64_t now_ms) {
   return now_ms != 0 && !vnode.uncommitted.empty() &&
          expires_between(state, std::min(vnode.uncommitted.lowest_hlc().ms(), now_ms), now_ms) &&
          vnode.uncommitted.has_entries_of(bucket, key);
@@ -176,7 +176,8 @@ std::optional<CachedKey> Reader::find_cached(const CachedRead& read) {
     return std::nullopt;
   const uint64_t now_ms = read.now_ms == 0 ? 0 : vnode.time.last().ms();
   if (needs_durable_hlc(*state, now_ms) ||
-      (!read.wants_context && may_be_renewed(vnode, read.bucket, read.key, *state, now_ms)))
+      (!read.wants_context &&
+       has_uncommitted_renewal(vnode, read.bucket, read.key, *state, now_ms)))
     return std::nullopt;
   if (!read.wants_context) return CachedKey{state, {}, now_ms};
   std::string context = make_causal_token(*state, now_ms, *vnode.durable.token(vnode.id));
@@ -235,7 +236,7 @@ void Reader::send_reply(ReadTask& task, const std::shared_ptr<const KeyState>& s
     reply.state = state;
     reply.context = make_causal_token(*state, expiry_now_ms, *task.token, may_be_newer);
     reply.base = std::move(task.base);
-  } else if (may_be_renewed(vnode, read.bucket, read.key, *state, expiry_now_ms)) {
+  } else if (has_uncommitted_renewal(vnode, read.bucket, read.key, *state, expiry_now_ms)) {
     return vnode.uncommitted.newest_group()->deferred_reads.push_back(std::move(read));
   } else {
     types::ReadQuery query = types::ReadQuery::of(read);
@@ -266,7 +267,8 @@ void Reader::send_reply(ReadTask& task, const std::shared_ptr<const KeyState>& s
                        shows_expiry ? expiry_now_ms : 0};
   if (needs_durable_hlc(*state, expiry_now_ms))
     return open_group().delayed_replies.push_back(std::move(delayed));
-  // The other owners confirm the durable clock, which must include all that the read has seen.
+  // The other owners confirm the durable clock, which must include every write that the read has
+  // seen.
   CommitGroup* newest =
       may_be_newer && read.quorums.write != 0 ? vnode.uncommitted.newest_group() : nullptr;
   newest ? newest->delayed_replies.push_back(std::move(delayed))

@@ -24,7 +24,7 @@ class ScriptRunner {
     // The loaded selection, the seed and the cost of the earlier runs. Gains each member that is
     // loaded on demand.
     ScriptProgress loaded;
-    Selection needed;  // what the program's other commands need; gains the scripts' scans
+    Selection needed;  // the selection of the other commands, extended by the scripts' scans
     bool is_scan_truncated = false;  // the key is too large for the selection's scan
     bool has_all_members = false;    // nothing can miss: no members are stored, even removed ones
     bool is_disk_low = false;        // a command that adds data aborts the script
