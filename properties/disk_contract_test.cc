@@ -205,6 +205,22 @@ TEST_CASE("disk: a record limit truncates a range read and sets `more` only if r
   });
 }
 
+TEST_CASE("disk: a reverse read includes its beginning, and excludes its end") {
+  for_each_disk([](DiskFixture& fixture) {
+    fixture.commit_and_wait(0, puts(kA, {{"a", "1"}, {"b", "2"}, {"c", "3"}, {"d", "4"}}));
+    for (const uint32_t limit : {1u, 2u}) {
+      ReadRequest request = DiskFixture::range_request(kA, "b", "d");
+      request.is_reverse = true;
+      request.limit_records = limit;
+      const ReadResult result = fixture.read(0, request);
+      std::string keys;
+      for (const Record& record : result.records) keys += record.key;
+      CHECK(keys == (limit == 1 ? "c" : "cb"));
+      CHECK(result.more == (limit == 1));
+    }
+  });
+}
+
 TEST_CASE("disk: a byte limit ends a range read after the record that reaches it") {
   for_each_disk([](DiskFixture& fixture) {
     const std::string value(9, 'v');  // 10 bytes per record with a one-byte key

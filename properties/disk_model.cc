@@ -1,5 +1,7 @@
 #include "properties/disk_model.h"
 
+#include <algorithm>
+
 #include "core/base/assert.h"
 
 namespace vordb::properties {
@@ -47,7 +49,9 @@ void DiskModel::apply(const Batch& batch) {
 ReadResult DiskModel::read(const ReadRequest& request) const {
   ReadResult result;
   uint64_t bytes = 0;
-  for (const auto& [key, value] : families_.at(request.family)) {
+  std::vector<Record> records = all_records(request.family);
+  if (request.is_reverse) std::ranges::reverse(records);
+  for (const auto& [key, value] : records) {
     const bool inside =
         request.is_point() ? key == request.begin : key >= request.begin && key < request.end;
     if (!inside) continue;
@@ -98,7 +102,10 @@ ReadRequest random_read(sim::Chooser& chooser, uint16_t families, const std::str
   request.family = Family(chooser.below(families));
   request.begin = random_key(chooser, prefix);
   if (chooser.below(3) == 0) return request;
-  request.end = random_key(chooser, prefix) + "\xff";
+  // Without the suffix, the exclusive end is often a stored key.
+  request.end = random_key(chooser, prefix);
+  if (request.end.empty() || chooser.below(2) == 0) request.end += "\xff";
+  request.is_reverse = chooser.below(2) == 0;
   request.limit_records = chooser.below(2) == 0 ? UINT32_MAX : uint32_t(chooser.below(6));
   if (chooser.below(3) == 0) request.limit_bytes = chooser.below(120);
   return request;

@@ -26,7 +26,7 @@ namespace vordb {
 // Identifies a consistent view of the disk. 0 is the latest durable state.
 using SnapshotId = uint64_t;
 
-// Reads one key (end empty) or the records of [begin, end) in key order.
+// Reads one key (end empty) or the records of [begin, end) in key order, or in reverse.
 struct ReadRequest {
   Family family = kMetaFamily;
   std::string begin;
@@ -36,10 +36,11 @@ struct ReadRequest {
   SnapshotId snapshot = 0;
   bool is_background = false;     // no client waits for the result: other reads may go first
   bool is_high_priority = false;  // the caller holds large buffers until the read completes
+  bool is_reverse = false;        // a range is read from its end, in descending order
 
   bool is_point() const { return end.empty(); }
   VORDB_FIELDS(ReadRequest, family, begin, end, limit_records, limit_bytes, snapshot, is_background,
-               is_high_priority)
+               is_high_priority, is_reverse)
 };
 
 struct Record {

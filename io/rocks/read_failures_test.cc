@@ -83,21 +83,24 @@ class LayeredStore {
   }
   void heal() { inject({}, Fault::kIoError, 0); }
 
-  // Scans from key `first` in pages. Every successful page must match the model.
-  absl::Status check_scan(int first, uint32_t page_size) {
+  // Scans the keys from `first` on in pages. Every successful page must match the model.
+  absl::Status check_scan(int first, uint32_t page_size, bool is_reverse = false) {
     RocksDisk disk(*store_, nullptr);
     ReadRequest request{kFamily, key_of(first), key_of(kKeys), page_size};
-    for (auto next = model_.lower_bound(request.begin);;) {
+    request.is_reverse = is_reverse;
+    for (auto next = model_.lower_bound(request.begin), end = model_.end();;) {
       const ReadResult page = disk.read_at_start(request);
       if (!page.status.ok()) return page.status;
       std::vector<Record> expected;
-      for (; next != model_.end() && expected.size() < page_size; ++next)
-        expected.push_back({next->first, next->second});
+      while (next != end && expected.size() < page_size) {
+        const auto& [key, value] = is_reverse ? *--end : *next++;
+        expected.push_back({key, value});
+      }
       REQUIRE(page.records.size() == expected.size());
       REQUIRE((page.records == expected));
-      REQUIRE(page.more == (next != model_.end()));
+      REQUIRE(page.more == (next != end));
       if (!page.more) return absl::OkStatus();
-      request.begin = expected.back().key + '\0';
+      is_reverse ? request.end = expected.back().key : request.begin = expected.back().key + '\0';
     }
   }
 
@@ -175,6 +178,12 @@ class LayeredStore {
 
 constexpr int kPermanent = INT32_MAX;
 
+constexpr struct {
+  int first;
+  uint32_t page_size;
+  bool is_reverse = false;
+} kScans[] = {{0, kKeys}, {0, 7}, {25, kKeys}, {110, 1}, {0, kKeys, true}, {25, 7, true}};
+
 void check_every_block(Fault fault, int count) {
   for (const bool keep_tables_open : {true, false}) {
     LayeredStore store(keep_tables_open);
@@ -183,9 +192,9 @@ void check_every_block(Fault fault, int count) {
       INFO(block.path, " at ", block.offset, ", tables open: ", keep_tables_open);
       if (!keep_tables_open) store.reopen();
       bool failed = false;
-      for (const auto& [first, page_size] : {std::pair(0, kKeys), {0, 7}, {25, kKeys}, {110, 1}}) {
+      for (const auto& [first, page_size, is_reverse] : kScans) {
         store.inject(block, fault, count);
-        const absl::Status status = store.check_scan(first, uint32_t(page_size));
+        const absl::Status status = store.check_scan(first, page_size, is_reverse);
         if (status.ok()) continue;
         failed = true;
         // DataLoss makes the node rebuild its disk, which an I/O error does not justify.

@@ -33,15 +33,24 @@ rocksdb::Status read_point(rocksdb::DB& db, const rocksdb::ReadOptions& options,
   return status;
 }
 
+// SeekForPrev() observes the upper bound, so it does not return `end` itself.
+void seek_first(rocksdb::Iterator& it, const ReadRequest& request) {
+  request.is_reverse ? it.SeekForPrev(slice(request.end)) : it.Seek(slice(request.begin));
+}
+
+void step(rocksdb::Iterator& it, const ReadRequest& request) {
+  request.is_reverse ? it.Prev() : it.Next();
+}
+
 // Returns the error that an iterator dropped; never OK. Only the code that applies range deletions
 // drops errors, so a scan that ignores them reports a persistent one.
 rocksdb::Status find_dropped_error(rocksdb::DB& db, rocksdb::ReadOptions options,
-                                   rocksdb::ColumnFamilyHandle* family, std::string_view begin) {
+                                   rocksdb::ColumnFamilyHandle* family,
+                                   const ReadRequest& request) {
   options.ignore_range_deletions = true;
   options.fill_cache = false;
   const std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options, family));
-  it->Seek(slice(begin));
-  while (it->Valid()) it->Next();
+  for (seek_first(*it, request); it->Valid();) step(*it, request);
   if (!it->status().ok()) return it->status();
   return rocksdb::Status::IOError("a table block could not be read during a scan");
 }
@@ -51,12 +60,13 @@ rocksdb::Status read_range(rocksdb::DB& db, const rocksdb::ReadOptions& base,
                            ReadResult& result) {
   if (request.begin >= request.end) return rocksdb::Status::OK();
   rocksdb::ReadOptions options = base;
-  const rocksdb::Slice end = slice(request.end);
+  const rocksdb::Slice begin = slice(request.begin), end = slice(request.end);
   options.iterate_upper_bound = &end;
+  if (request.is_reverse) options.iterate_lower_bound = &begin;
   const ReadFailureDetector detector;
   const std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options, family));
   uint64_t bytes = 0;
-  for (it->Seek(slice(request.begin)); it->Valid(); it->Next()) {
+  for (seek_first(*it, request); it->Valid(); step(*it, request)) {
     if (result.records.size() >= request.limit_records || bytes >= request.limit_bytes) {
       result.more = true;
       break;
@@ -65,7 +75,7 @@ rocksdb::Status read_range(rocksdb::DB& db, const rocksdb::ReadOptions& base,
     bytes += it->key().size() + it->value().size();
   }
   if (it->status().ok() && detector.has_failed())
-    return find_dropped_error(db, options, family, request.begin);
+    return find_dropped_error(db, options, family, request);
   return it->status();
 }
 

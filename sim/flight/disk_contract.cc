@@ -5,6 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "sim/machine/sim_record_store.h"
 #include "sim/machine/trace.h"
 #include "sim/random/printable.h"
 
@@ -61,18 +62,18 @@ void DiskContract::end_read(ActorId actor, OpId op, const ReadResult& result, ui
   const auto read = pending_reads_.extract({actor, op});
   if (!read || !result.status.ok() || (result.more && result.records.empty())) return;
   const auto& [request, visibility] = read.mapped();
-  const std::string end = request.is_point() ? request.begin + '\0'
-                          : result.more      ? result.records.back().key + '\0'
-                                             : request.end;
+  const auto [begin, end] = covered_range(request, result);
+  const auto precedes = [is_reverse = request.is_reverse](const auto& a, const auto& b) {
+    return is_reverse ? b < a : a < b;
+  };
   const auto& keys = families_[request.family];
-  auto record = result.records.begin();
   bool is_checked = false;
   ++result_.reads;
-  for (auto at = keys.lower_bound(request.begin); at != keys.end() && at->first < end; ++at) {
+  for (auto at = keys.lower_bound(begin); at != keys.end() && at->first < end; ++at) {
     const auto& [key, versions] = *at;
     if (versions.front().batch > visibility.durable) continue;
     is_checked = true;
-    while (record != result.records.end() && record->key < key) ++record;
+    const auto record = std::ranges::lower_bound(result.records, key, precedes, &Record::key);
     const bool is_present = record != result.records.end() && record->key == key;
     const Version* missed =
         find_missed(versions, is_present ? value_digest(record->value) : 0, visibility);

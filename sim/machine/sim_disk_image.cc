@@ -557,20 +557,9 @@ void SimDiskImage::unmark(const Batch::Write& write) {
 }
 
 void SimDiskImage::count_observed_faults(const ReadRequest& request, const ReadResult& result) {
-  auto at = unobserved_faults_.lower_bound({request.family, request.begin});
-  if (request.is_point()) {
-    if (at == unobserved_faults_.end() ||
-        at->first != std::make_pair(request.family, request.begin))
-      return;
-    ++fault_counts_[at->second].observed;
-    unobserved_faults_.erase(at);
-    return;
-  }
-  // A read that stopped at a limit covers no keys after its last record.
-  const bool truncated = result.more && !result.records.empty();
-  const std::string& last = truncated ? result.records.back().key : request.end;
-  while (at != unobserved_faults_.end() && at->first.first == request.family &&
-         (at->first.second < last || (truncated && at->first.second == last))) {
+  const auto [begin, end] = covered_range(request, result);
+  auto at = unobserved_faults_.lower_bound({request.family, begin});
+  while (at != unobserved_faults_.end() && at->first < std::pair(request.family, end)) {
     ++fault_counts_[at->second].observed;
     at = unobserved_faults_.erase(at);
   }

@@ -71,8 +71,10 @@ ReadResult SimRecordStore::read(const ReadRequest& request) const {
     return result;
   }
   uint64_t bytes = 0;
-  for (auto at = records.lower_bound(request.begin);
-       at != records.end() && (*at)->key < request.end; ++at) {
+  if (request.begin >= request.end) return result;
+  for (auto first = records.lower_bound(request.begin), last = records.lower_bound(request.end);
+       first != last;) {
+    const auto at = request.is_reverse ? --last : first++;
     if (result.records.size() >= request.limit_records || bytes >= request.limit_bytes) {
       result.more = true;
       break;

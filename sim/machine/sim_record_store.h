@@ -29,6 +29,15 @@ struct SimRecord {
   bool operator==(const SimRecord&) const = default;
 };
 
+// Returns the half-open range of keys that a read has covered. It stops at a limit, if any.
+inline std::pair<std::string, std::string> covered_range(const ReadRequest& request,
+                                                         const ReadResult& result) {
+  if (request.is_point()) return {request.begin, request.begin + '\0'};
+  if (!result.more || result.records.empty()) return {request.begin, request.end};
+  if (request.is_reverse) return {result.records.back().key, request.end};
+  return {request.begin, result.records.back().key + '\0'};
+}
+
 class SimRecordStore {
  public:
   using RecordPtr = std::shared_ptr<const SimRecord>;

@@ -30,9 +30,11 @@ ReadResult MemoryDisk::read_records(const ReadRequest& request) const {
     return result;
   }
   uint64_t bytes = 0;
-  for (auto it = from.lower_bound({request.family, request.begin});
-       it != from.end() && it->first.first == request.family && it->first.second < request.end;
-       ++it) {
+  if (request.begin >= request.end) return result;
+  for (auto first = from.lower_bound({request.family, request.begin}),
+            last = from.lower_bound({request.family, request.end});
+       first != last;) {
+    const auto it = request.is_reverse ? --last : first++;
     if (result.records.size() >= request.limit_records || bytes >= request.limit_bytes) {
       result.more = true;
       break;

@@ -49,6 +49,11 @@ class MemoryDisk : public Disk {
   }
   // Makes the oldest pending batch durable.
   DiskEvent make_durable();
+  std::vector<ReadRequest> pending_reads() const {
+    std::vector<ReadRequest> requests;
+    for (const PendingRead& read : pending_reads_) requests.push_back(read.request);
+    return requests;
+  }
   // Executes the pending reads against the current state and returns their completion events.
   std::vector<DiskEvent> take_reads();
   // Simulates a process crash: discards pending batches, pending reads and snapshots.
