@@ -57,7 +57,7 @@ struct ClientRequest {
   bool is_resp3 = false;         // Redis: encode the replies in RESP3 instead of RESP2
   bool returns_data = false;     // Redis: the write also requires the permission `read`
   bool runs_script = false;      // Redis: the write also requires the permission `script`
-  bool is_read_only = false;     // Redis: the write is a script that does not require `write`
+  bool is_read_only = false;     // Redis: a script or watch check that does not require `write`
   bool allows_stale = false;     // Redis: any replica may serve the read, not only the home
   bool replaces_bucket = false;  // create_bucket: first deletes a Redis bucket of this name
   std::string bucket;            // empty: the default bucket of the operation's type

@@ -141,12 +141,14 @@ struct KeyRead {
   OwnerQuorums quorums = {};
   std::vector<NodeNumber> missing_owners = {};  // set by the vnode, for its reply
   ParseMemo parsed = {};                        // of `program`
+  // Set by the vnode once it has registered the program's KeyInterest: the ID of a watch, or 0.
+  std::optional<uint64_t> watch_id = {};
 
   // For a program, the "whole key" is only its header.
   bool is_whole_key() const { return subkeys.empty() && limit == 0 && !after; }
   VORDB_FIELDS(KeyRead, op, from, shard, partition_version, placement, bucket, key_hash, key,
                subkeys, after, limit, now_ms, single_replica, causal_context, max_bytes, home_role,
-               operation, program, is_resp3, quorums, missing_owners, parsed)
+               operation, program, is_resp3, quorums, missing_owners, parsed, watch_id)
 };
 
 // Vnode -> coordinator: the result of a KeyRead.
@@ -240,6 +242,13 @@ struct KeyAck {
   bool is_rejected = false;  // partition version mismatch, or `node` could not store the entries
   bool is_conflict = false;  // rejected because the two replicas differ without a cause (D24)
   VORDB_FIELDS(KeyAck, op, node, source, is_rejected, is_conflict)
+};
+
+// Vnode -> coordinator: the key of this waiter may have elements (core/api/key_interest.h). A lost
+// message only delays the client until its next renewal.
+struct KeyWake {
+  uint64_t waiter = 0;
+  VORDB_FIELDS(KeyWake, waiter)
 };
 
 // Vnode -> vnode: request a HomeStatus. The home sends it to pass its barrier (H2), and a stopping
@@ -489,7 +498,7 @@ using Message =
                  KeyPush, KeyAck, BucketChange, BucketChangeReply, ConfigurationChosen,
                  ConfigurationInUse, PeerHealth, MemberEndpoints, ClockStatus, NodeRejoined,
                  ServiceLevelChanged, ShardReport, Observation, HomeProbe, HomeStatus, NodeStopping,
-                 LinkChanged, Broadcast, BroadcastReply, ScrubCommand>;
+                 LinkChanged, Broadcast, BroadcastReply, ScrubCommand, KeyWake>;
 
 // A message and its destination. `node` 0 is this node. Only messages between coordinators and
 // vnodes, those of homes, and broadcasts may be addressed to another node.

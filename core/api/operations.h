@@ -44,6 +44,7 @@ enum class Operation : uint8_t {
   kRedisOpen,  // creates the bucket of a numbered database before its first write
   kRedisFlush,
   kRedisBroadcast,  // sends `value` to the other members; the session checks the permission
+  kRedisWait,       // suspends a blocked client (core/coordinator/state/wait_table.h)
 };
 
 // Returns a copy of the rows of `kTable` whose bucket type is not `redis`.
@@ -125,6 +126,7 @@ inline constexpr OperationRow kOperationTable[] = {
     {Operation::kRedisFlush, "redis_flush", Permission::kWrite, false, true, BucketType::kRedis},
     {Operation::kRedisBroadcast, "redis_broadcast", Permission::kNone, false, false,
      BucketType::kRedis},
+    {Operation::kRedisWait, "redis_wait", Permission::kNone, false, false, BucketType::kRedis},
 };
 inline constexpr int kOperationCount = int(std::size(kOperationTable));
 // The operations of HTTP and the binary protocol.

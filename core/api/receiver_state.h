@@ -47,7 +47,7 @@ enum class ReceiverState : uint8_t {
   kNoOperation,     // the operation has ended, or belongs to an earlier process
   kLocalOperation,  // waits for a reply from a local actor
   kListing,         // waits for the keys of one partition
-  kBroadcaster,     // the message is a broadcast or its reply, and belongs to no operation
+  kBroadcaster,     // a broadcast, its reply or a wake-up, which belongs to no operation
   kReadingOne,      // this and the following values mirror coordinator::Stage
   kReadingQuorum,
   kRepairingOwner,

@@ -32,12 +32,18 @@ struct Selection {
   bool is_blind_write = false;  // true if a plain value is not needed, as for SET without options
   // For a purge: the data that has expired before this time is removed even if that is not stable.
   Hlc purge_time = {};
+  // The request may walk over ordered rows, whose ranges it requests as it runs.
+  bool has_ranges = false;
 
-  bool is_header_only() const { return members.empty() && scan == MemberScan::kNone; }
+  bool is_header_only() const {
+    return members.empty() && scan == MemberScan::kNone && !has_ranges;
+  }
   // The number of members that the selection names or scans, if the scan has a limit.
-  uint32_t member_count() const { return std::max(limit, uint32_t(members.size())); }
+  uint32_t member_count() const {
+    return std::max({limit, uint32_t(members.size()), uint32_t{has_ranges}});
+  }
   bool operator==(const Selection&) const = default;
-  VORDB_FIELDS(Selection, members, scan, begin, limit, is_blind_write, purge_time)
+  VORDB_FIELDS(Selection, members, scan, begin, limit, is_blind_write, purge_time, has_ranges)
 };
 
 }  // namespace vordb

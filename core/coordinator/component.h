@@ -12,6 +12,7 @@
 #include "core/coordinator/responder.h"
 #include "core/coordinator/state/request_state.h"
 #include "core/coordinator/state/routing.h"
+#include "core/coordinator/state/wait_table.h"
 #include "core/coordinator/validation.h"
 #include "core/crdt/hlc.h"
 
@@ -27,9 +28,10 @@ struct SharedState {
   Responder responder;
   LocalReplicas local_replicas;
   Broadcaster broadcaster;
+  WaitTable waits;
   uint64_t read_repairs = 0;
   VORDB_FIELDS(SharedState, shard, hlc, requests, concurrency, transfers, responder, local_replicas,
-               broadcaster, read_repairs)
+               broadcaster, waits, read_repairs)
 };
 
 // Whether keys of the bucket may have a TTL. Any Redis key (`runs_programs`) may.

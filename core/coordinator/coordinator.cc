@@ -37,6 +37,7 @@ Coordinator::Coordinator(uint16_t shard, uint64_t first_op) {
 // ---- A request is admitted, takes its locks, and then runs. It may wait before each step.
 
 void Coordinator::submit(ClientRequest&& request, Turn& turn) {
+  if (request.operation == Operation::kRedisWait) return shared_.waits.suspend(request, turn);
   shared_.concurrency.update_limit(turn);
   // A request must not overtake the queued requests of its connection.
   if (admission().has_requests(request.connection)) return enqueue(std::move(request), turn);
@@ -128,7 +129,7 @@ void Coordinator::step(const Observation& recorded, Turn& turn) {
 }
 
 ReceiverState Coordinator::state_for(const pb::PeerMessage& response) const {
-  if (response.has_broadcast() || response.has_broadcast_reply())
+  if (response.has_broadcast() || response.has_broadcast_reply() || response.has_wake())
     return ReceiverState::kBroadcaster;
   const OpId op = response.has_mutate_reply() ? response.mutate_reply().op()
                   : response.has_read_reply() ? response.read_reply().op()
@@ -155,6 +156,7 @@ void Coordinator::tick(Turn& turn) {
   if (has_queue) shared_.concurrency.exempt_stuck_requests(shared_.requests, turn);
   shared_.transfers.tick(turn);
   shared_.broadcaster.tick(turn);
+  shared_.waits.tick(turn);
   if (!shared_.requests.empty()) Retrier({shared_, turn}).check_deadlines();
 }
 

@@ -66,6 +66,7 @@ class Coordinator {
   void step(KeyReadReply&& reply, Turn& turn);
   void step(KeyListReply reply, Turn& turn);
   void step(KeyAck ack, Turn& turn);
+  void step(KeyWake wake, Turn& turn) { shared_.waits.wake(wake.waiter, turn); }
   void step(BucketChangeReply reply, Turn& turn);
   void step(Broadcast&& message, Turn& turn) {
     shared_.broadcaster.receive(std::move(message), turn);
@@ -101,7 +102,7 @@ class Coordinator {
   // The number of requests that have not been replied to yet, plus the parts of key listings.
   size_t unfinished_requests() const {
     return admission().size() + shared_.requests.size() + shared_.responder.waiting_requests() +
-           shared_.broadcaster.unfinished_requests();
+           shared_.broadcaster.unfinished_requests() + shared_.waits.size();
   }
   // Whether so many requests are waiting that the caller should apply backpressure.
   bool is_saturated() const {

@@ -53,11 +53,11 @@ bool KeyRequests::try_cached_read(const ClientRequest& request) {
                          .program = request.value,
                          .parsed = &request.parsed,
                          .is_resp3 = request.is_resp3};
-  const Selection selection = type.plan_read(query, turn.env.random).selection;
-  // A page or sample of a cached key is left to the vnode.
-  if (selection.limit != 0) return false;
+  const types::LoadPlan plan = type.plan_read(query, turn.env.random);
+  // A page or sample of a cached key is left to the vnode, and so is a watch or a wait.
+  if (plan.selection.limit != 0 || plan.interest.kind != KeyInterest::Kind::kNone) return false;
   std::optional<CachedKey> found =
-      find_cached(request, *bucket, /*needs_members=*/!selection.is_header_only());
+      find_cached(request, *bucket, /*needs_members=*/!plan.selection.is_header_only());
   if (!found) return false;
   query.now_ms = found->now_ms;
   ClientReply reply = type.read(query, *found->state);

@@ -91,10 +91,20 @@ bool parse_kind(std::string_view subkey, EntryKind* kind) {
       return subkey.size() == 1 + kSubtotalSuffixBytes;
     case kSetMemberTag:
     case kHashFieldTag:
+    case kScoredMemberTag:
       return parse_member_kind(subkey, kind);
+    case kListElementTag:
+      *kind = EntryKind::kRedisMember;
+      return subkey.size() > kOrderedPrefixBytes;
     default:
       return false;
   }
+}
+
+bool parse_stored_kind(std::string_view subkey, EntryKind* kind) {
+  if (!subkey.starts_with(kScoreIndexTag)) return parse_kind(subkey, kind);
+  *kind = EntryKind::kRedisMember;
+  return subkey.size() > kOrderedPrefixBytes;
 }
 
 std::string_view element_of(std::string_view subkey) {

@@ -30,15 +30,17 @@ enum class EntryKind : uint8_t {
   kRedisString,
   kRedisExpiry,   // the expiration time set by EXPIRE or PERSIST
   kRedisCounter,  // one replica's subtotal of INCR or HINCRBY amounts; merges like kCounter
-  kRedisMember,   // a set element or the value of a hash field; merges like kElement
+  kRedisMember,   // a member of a set, hash, list or sorted set; merges like kElement
 };
 
 // The data that a mutation wrote. Each field's comment lists the entry kinds that use it; kElement
 // uses none. Number is uint64_t, except in proofs, where it is symbolic (number.h).
 struct Payload {
-  Hlc hlc;                   // registers; Redis strings, expiry entries and hash fields
+  Hlc hlc;                   // registers; Redis strings, expiry entries and members with values
   Number expires_at_ms = 0;  // registers, meta entries, Redis strings and expiry entries; 0: never
-  Number counter_epoch = 0;  // counters: identifies this series of totals (D13)
+  // Counters: identifies this series of totals (D13). Redis expiry entries: 1 if the time is the
+  // database's default, and otherwise 0.
+  Number counter_epoch = 0;
   // Redis members and subtotals: the key's creation time, which distinguishes this lifetime
   // ("instance") of the key from those that were overwritten, deleted or have expired (R1). Redis
   // expiry entries: a cutoff; all instances created before it are obsolete (R2).
@@ -51,7 +53,7 @@ struct Payload {
   Hlc deleted_at;
   // Hash fields and their subtotals: the time at which the field was added to the hash (R10).
   Hlc added_at;
-  std::string value;  // registers; Redis strings and hash fields
+  std::string value;  // registers; Redis strings, hash fields, list elements and scores
   auto operator<=>(const Payload&) const = default;
   VORDB_FIELDS(Payload, hlc, expires_at_ms, counter_epoch, instance, p, n, is_tombstone, deleted_at,
                added_at, value)
@@ -107,24 +109,36 @@ std::string meta_subkey();
 std::string element_subkey(std::string_view element);
 std::string counter_subkey(const ReplicaId& replica);
 
-// The subkeys of Redis keys (core/types/redis/data/key_layout.h). The summary entry is never
-// replicated, so parse_kind() rejects its subkey. Tags from 8 on are reserved.
+// The subkeys of Redis keys (core/types/redis/data/key_layout.h).
 inline constexpr std::string_view kSummarySubkey = "\x02";
 inline constexpr std::string_view kStringSubkey = "\x03";
 inline constexpr std::string_view kExpirySubkey = "\x04";
 inline constexpr char kStringSubtotalTag = 5;
 inline constexpr char kSetMemberTag = 6;
 inline constexpr char kHashFieldTag = 7;
+inline constexpr char kScoredMemberTag = 8;
+inline constexpr char kListElementTag = 9;
+inline constexpr char kScoreIndexTag = 10;
 inline constexpr size_t kPositionBytes = 1 + 4;  // a member's tag and the hash of its name
 inline constexpr size_t kMemberPrefixBytes = kPositionBytes + 4;  // and the name's length
+inline constexpr size_t kOrderedPrefixBytes = 1 + 8;  // an ordered row's tag and its instance
 
 // Whether the subkey is that of a member that is sorted by the hash of its name.
 constexpr bool is_hashed_member(std::string_view subkey) {
-  return !subkey.empty() && subkey[0] >= kSetMemberTag;
+  return !subkey.empty() && subkey[0] >= kSetMemberTag && subkey[0] <= kScoredMemberTag;
+}
+// Whether the subkey is that of a list element or of a row of the score index. These are sorted in
+// the order that clients see.
+constexpr bool is_ordered_row(std::string_view subkey) {
+  return !subkey.empty() && subkey[0] >= kListElementTag;
 }
 // Whether the entry belongs to a member, as opposed to the key's header (core/types/layout.h).
 constexpr bool is_member(std::string_view subkey) {
-  return is_hashed_member(subkey) || subkey.starts_with(kElementTag);
+  return !subkey.empty() && (subkey[0] >= kSetMemberTag || subkey[0] == kElementTag);
+}
+// Whether each owner derives the entry from the others. It is never replicated.
+constexpr bool is_derived(std::string_view subkey) {
+  return subkey == kSummarySubkey || subkey.starts_with(kScoreIndexTag);
 }
 // Whether the entry's Payload::instance is a cutoff, which each owner clears on its own (R6).
 constexpr bool has_cutoff(std::string_view subkey) { return subkey == kExpirySubkey; }
@@ -145,8 +159,10 @@ constexpr bool is_single_value(std::string_view subkey) {
   return subkey == kRegisterSubkey || subkey == kStringSubkey;
 }
 
-// Returns false if the subkey is malformed.
+// Returns false if the subkey is malformed, or is that of a derived entry.
 bool parse_kind(std::string_view subkey, EntryKind* kind);
+// Like parse_kind(), but also accepts a row of the score index, which is a copy of its member.
+bool parse_stored_kind(std::string_view subkey, EntryKind* kind);
 // Extract the element or replica ID from a well-formed subkey of that kind.
 std::string_view element_of(std::string_view subkey);
 ReplicaId replica_of(std::string_view subkey);

@@ -40,6 +40,10 @@ TEST_CASE("malformed subkeys are rejected") {
   CHECK_FALSE(well_formed(counter_subkey(kA).substr(0, 20)));
   CHECK_FALSE(well_formed("\x03x"));
   CHECK_FALSE(well_formed("\xff"));
+  // A list element needs a position, and no peer may send a row of the score index.
+  CHECK(well_formed(kListElementTag + std::string("instance+")));
+  CHECK_FALSE(well_formed(kListElementTag + std::string("instance")));
+  CHECK_FALSE(well_formed(kScoreIndexTag + std::string("instance+")));
 }
 
 TEST_CASE("subkeys round-trip their element or replica and preserve its order") {

@@ -19,6 +19,12 @@ auto lower(Entries& entries, std::string_view subkey) {
 
 }  // namespace
 
+std::span<const KeyEntry> entries_between(std::span<const KeyEntry> entries, std::string_view begin,
+                                          std::string_view end) {
+  const auto first = lower(entries, begin);
+  return {first, std::max(first, lower(entries, end))};
+}
+
 const crdt::Entry* KeyState::find(std::string_view subkey) const {
   const auto at = lower(entries, subkey);
   return at != entries.end() && at->subkey == subkey ? at->entry.get() : nullptr;
@@ -45,6 +51,7 @@ void KeyState::set(std::string_view subkey, SharedEntry entry) {
 void KeyState::drop_members() {
   while (!entries.empty() && crdt::is_member(entries.back().subkey)) entries.pop_back();
   has_all_members = false;
+  complete_ranges.clear();
 }
 
 size_t KeyState::bytes() const {

@@ -66,7 +66,9 @@ std::string describe_client(const ClientInfo& client, const SessionHost& host) {
                  " idle=",
                  std::to_string(client.idle_ms / 1000),
                  " flags=",
-                 client.subscriptions == 0 ? "N" : "P",
+                 client.is_blocked           ? "b"
+                 : client.subscriptions == 0 ? "N"
+                                             : "P",
                  " db=",
                  std::to_string(number),
                  " sub=",
@@ -146,6 +148,7 @@ Task quit(Job& job, Arguments) {
 Task reset(Job& job, Arguments) {
   Session& session = job.session;
   session.transaction.reset();
+  session.watch.reset();
   session.end_subscriptions();
   session.host.log_out();
   session.client.database = database_name(0);

@@ -6,6 +6,7 @@
 #include "core/redis/job.h"
 #include "core/redis/sintercard_options.h"
 #include "core/types/redis/commands/program.h"
+#include "core/types/redis/commands/score_arguments.h"
 
 namespace vordb::redis::procedure {
 
@@ -18,7 +19,8 @@ size_t smaller_chunk(size_t members) { return std::max<size_t>(members / 4, 1); 
 // Combines the replies to the parts of a command: adds integers, and concatenates aggregates.
 class CombinedReply {
  public:
-  explicit CombinedReply(Job& job) : job_(job) {}
+  // With `keeps_last`, an integer replaces the earlier ones.
+  explicit CombinedReply(Job& job, bool keeps_last = false) : job_(job), keeps_last_(keeps_last) {}
 
   // Returns false once the command has failed.
   bool add(const ClientReply& reply) {
@@ -30,7 +32,7 @@ class CombinedReply {
     has_written_ |= reply.operation == Operation::kRedisWrite;
     type_ = rest.empty() ? '+' : rest[0];
     if (type_ != '+') {
-      total_ += take_number(rest);
+      total_ = (keeps_last_ ? 0 : total_) + take_number(rest);
       items_ += rest;
     }
     if (error_.empty()) error_ = job_.check_memory(items_.size());
@@ -62,6 +64,7 @@ class CombinedReply {
 
  private:
   Job& job_;
+  const bool keeps_last_;
   char type_ = '+';
   int64_t total_ = 0;
   std::string items_;
@@ -79,13 +82,14 @@ Task read_pages(Job& job, std::string_view name, std::string_view key, Job::Repl
   } while (take(0, reply) && reply.next);
 }
 
-// Runs a command that names many members in chunks. Only the owners know the size of the stored
+// Runs a command that names many members in chunks. Each takes `step` arguments, which follow the
+// first `fixed` ones. Only the owners know the size of the stored
 // values, so the chunks shrink if one is rejected as too large.
-Task run_chunks(Job& job, Arguments args, size_t step, CombinedReply* result) {
+Task run_chunks(Job& job, Arguments args, size_t fixed, size_t step, CombinedReply* result) {
   size_t max_members = kMaxProgramMembers;
   // One at a time: chunks that queue for the same key would time out together.
-  for (size_t first = 2; first < args.size() && !result->has_failed();) {
-    ArgumentList chunk(args.begin(), args.begin() + 2);
+  for (size_t first = fixed; first < args.size() && !result->has_failed();) {
+    ArgumentList chunk(args.data(), args.data() + fixed);
     size_t end = first;
     for (size_t bytes = 0; end < args.size() && (end - first) / step < max_members; end += step) {
       bytes += args[end].size() + (step == 2 ? args[end + 1].size() : 0);
@@ -134,7 +138,7 @@ Task unite(Job& job, Arguments keys, SetResult* result) {
 // `probe` is an SMISMEMBER command. Keeps the members for which it returns `is_member`.
 Task filter_members(Job& job, bool is_member, ArgumentList* probe, std::string* error) {
   CombinedReply found(job);
-  co_await run_chunks(job, *probe, 1, &found);
+  co_await run_chunks(job, *probe, /*fixed=*/2, /*step=*/1, &found);
   *error = found.error();
   std::string_view flags = found.items();
   size_t kept = 2;
@@ -207,8 +211,10 @@ Task sample_with_repetition(Job& job, Arguments args, uint64_t count) {
 // Picks `count` distinct members from all pages of the key, by reservoir sampling (Vitter, "Random
 // Sampling with a Reservoir", 1985, algorithm R).
 Task sample_distinct(Job& job, Arguments args, uint64_t count) {
-  const bool has_values = args.size() == 4;
-  const bool has_pairs = has_values && job.session.client.is_resp3;
+  const bool has_values = args.size() == 4, is_sorted = matches_keyword(args[0], "zrandmember");
+  // In RESP3, ZRANGE has paired the members with their scores already.
+  const bool is_paired = has_values && is_sorted && job.session.client.is_resp3;
+  const bool adds_pairs = has_values && !is_sorted && job.session.client.is_resp3;
   std::vector<std::string> picked;
   std::string error;
   size_t bytes = 0;
@@ -218,8 +224,8 @@ Task sample_distinct(Job& job, Arguments args, uint64_t count) {
     if (is_error(rest)) error = rest;
     for (take_number(rest); error.empty() && !rest.empty(); ++seen) {
       const std::string_view item = rest;
-      take_bulk(rest);
-      if (has_values) take_bulk(rest);
+      take_reply(rest);
+      if (has_values && !is_paired) take_reply(rest);
       const uint64_t slot = seen < count ? seen : job.session.host.random() % (seen + 1);
       if (slot >= count) continue;
       if (slot == picked.size()) picked.emplace_back();
@@ -232,11 +238,18 @@ Task sample_distinct(Job& job, Arguments args, uint64_t count) {
   const char* const name = matches_keyword(args[0], "srandmember") ? "smembers"
                            : has_values                            ? "hgetall"
                                                                    : "hkeys";
-  co_await read_pages(job, name, args[1], take);
+  if (is_sorted) {
+    ArgumentList all{"zrange", args[1], "0", "-1"};
+    if (has_values) all.push_back("withscores");
+    const auto take_page = [&](ClientReply& reply, bool) { return take(0, reply); };
+    co_await job.walk(all, take_page);
+  } else {
+    co_await read_pages(job, name, args[1], take);
+  }
   if (!error.empty()) co_return job.out().raw(error);
-  job.out().array(picked.size() * (has_values && !has_pairs ? 2 : 1));
+  job.out().array(picked.size() * (has_values && !job.session.client.is_resp3 ? 2 : 1));
   for (std::string& item : picked) {
-    if (has_pairs) job.out().array(2);
+    if (adds_pairs) job.out().array(2);
     job.output += std::exchange(item, {});
   }
 }
@@ -295,11 +308,41 @@ Task msetnx(Job& job, Arguments args) {
 
 Task in_chunks(Job& job, Arguments args) {
   const Command& command = *find_command(args[0]);
-  const size_t step = command.needs == Needs::kEachField ? 2 : 1;
-  if ((args.size() - 2) % step != 0) co_return job.out().error(arity_error(command));
-  CombinedReply result(job);
-  co_await run_chunks(job, args, step, &result);
+  const bool has_scores = command.needs == Needs::kEachScored;
+  const size_t fixed = has_scores ? AddOptions(args).first_pair : 2;
+  const size_t step = has_scores || command.needs == Needs::kEachField ? 2 : 1;
+  if (const std::string_view error = has_scores ? AddOptions(args).error(args) : ""; !error.empty())
+    co_return job.out().error(error);
+  if ((args.size() - fixed) % step != 0) co_return job.out().error(arity_error(command));
+  // A push replies with the length of its list.
+  CombinedReply result(job, /*keeps_last=*/command.needs == Needs::kNewElements);
+  co_await run_chunks(job, args, fixed, step, &result);
   result.write();
+}
+
+// After a failure, a pop still returns the elements that it has removed.
+Task walk_in_pages(Job& job, Arguments args) {
+  const Command& command = *find_command(args[0]);
+  const bool removes = command.has(Command::kWrites) && !command.has(Command::kAddsData);
+  CombinedReply pages(job, /*keeps_last=*/!command.has(Command::kReads));
+  bool has_pages = false;
+  const auto take = [&](ClientReply& reply, bool is_last) {
+    // The other pages of a search have neither an effect nor a result.
+    const bool is_part = removes || reply.value.starts_with('*');
+    if (is_last && !has_pages) {
+      job.output += reply.value;
+    } else if (!is_null(reply.value) && (is_part || has_pages)) {
+      has_pages = true;
+      const bool continues = pages.add(reply);
+      if (!continues && removes && command.has(Command::kReads) &&
+          reply.error.outcome != Outcome::kUnknown)
+        pages.ignore_error();
+      return continues;
+    }
+    return true;
+  };
+  co_await job.walk(args, take);
+  if (has_pages) pages.write();
 }
 
 Task in_pages(Job& job, Arguments args) {

@@ -104,7 +104,8 @@ void Job::store_reply(size_t index, ClientReply&& reply) {
 }
 
 ClientRequest Job::request(Arguments arguments) {
-  return session.key_request(*find_command(arguments[0]), arguments, encode_command(arguments));
+  return session.key_request(*find_internal_command(arguments[0]), arguments,
+                             encode_command(arguments));
 }
 
 Task Job::execute(const Command& command, Arguments arguments) {
@@ -125,6 +126,21 @@ Task Job::send(ClientRequest request, ClientReply* reply) {
         *reply = std::move(received);
         return true;
       });
+}
+
+Task Job::walk(Arguments command, std::function<bool(ClientReply&, bool)> take) {
+  std::string resume = encode_command(Arguments(&kResumeCommand, 1));
+  for (bool continues = true; continues;) {
+    ClientRequest page = request(command);
+    page.value.insert(0, resume);
+    ClientReply reply;
+    co_await send(std::move(page), &reply);
+    std::string_view rest = reply.value;
+    take_reply(rest);
+    resume = rest;
+    reply.value.resize(reply.value.size() - resume.size());
+    continues = take(reply, /*is_last=*/resume.empty()) && !resume.empty();
+  }
 }
 
 Task Job::broadcast(Arguments command, std::vector<std::string>* replies, bool is_query) {

@@ -43,6 +43,7 @@ class Job {
 
   // ---- called by the session
   const uint32_t command_id;
+  const Command& command() const { return command_; }
   const CommandScope& scope() const { return scope_; }
   // The commands that follow the first one in a batch. `output` then has a reply for each.
   const std::vector<uint32_t>& batched_ids() const { return batched_ids_; }
@@ -79,6 +80,8 @@ class Job {
   // its reply is the RESP-encoded error.
   Task send_all(size_t count, MakeRequest make, ReplyHandler take);
   Task send(ClientRequest request, ClientReply* reply);
+  // Runs a command on ordered rows page by page (ordered/walk.h), until `take` returns false.
+  Task walk(Arguments command, std::function<bool(ClientReply& page, bool is_last)> take);
   // Executes a command of NodeServices on the other nodes, and then on this one. `replies` gets
   // this node's reply and, for a query, those of the other nodes. If the node rejects the command,
   // `replies` stays empty, and the error is appended to `output`.
@@ -88,7 +91,7 @@ class Job {
   // Lets the node serve other connections, and renews `slice`.
   Task yield();
   Slice slice;
-  // Returns the request for a command on one key.
+  // Returns the request for a command on one key, which may be an internal one.
   ClientRequest request(Arguments arguments);
   ClientRequest request(std::initializer_list<std::string_view> arguments) {
     return request(Arguments(arguments.begin(), arguments.size()));

@@ -26,14 +26,17 @@ local key = KEYS[1]
 local kind = redis.call('type', key).ok
 if kind == 'none' then return 'absent' end
 local reply = {'', string.format('%d', redis.call('pexpiretime', key)), 'set'}
+local types = {set = {'scard', 'sadd', 'smembers'}, hash = {'hlen', 'hset', 'hgetall'},
+  list = {'llen', 'rpush', 'lrange', 0, -1}, zset = {'zcard', 'zadd', 'zrange', 0, -1, 'withscores'}}
 local data
 if kind == 'string' then
   data = {redis.call('get', key)}
-elseif redis.call(kind == 'set' and 'scard' or 'hlen', key) > 1000 then
+elseif redis.call(types[kind][1], key) > 1000 then
   return 'large'
 else
-  reply[3] = kind == 'set' and 'sadd' or 'hset'
-  data = redis.call(kind == 'set' and 'smembers' or 'hgetall', key)
+  reply[3] = types[kind][2]
+  data = redis.call(types[kind][3], key, unpack(types[kind], 4))
+  for i = 1, kind == 'zset' and #data or 0, 2 do data[i], data[i + 1] = data[i + 1], data[i] end
 end
 local hashes = {reply[2], kind .. redis.call('key-instance')}
 for i, item in ipairs(data) do

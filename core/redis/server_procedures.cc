@@ -96,7 +96,8 @@ std::vector<std::pair<const char*, std::string>> info_sections(const SessionHost
                      line("tcp_port", server.port) +
                      line("uptime_in_seconds", server.uptime_seconds) +
                      line("uptime_in_days", server.uptime_seconds / 86400)},
-      {"Clients", line("connected_clients", server.connected_clients) + line("blocked_clients", 0)},
+      {"Clients", line("connected_clients", server.connected_clients) +
+                      line("blocked_clients", server.blocked_clients)},
       {"Memory", line("used_memory", server.resident_bytes) +
                      line("used_memory_rss", server.resident_bytes) + line("maxmemory", 0) +
                      line("maxmemory_policy", "noeviction")},
@@ -146,8 +147,8 @@ void write_info(const Command* command, ReplyWriter& out) {
   if (command->has(Command::kAddsData)) flags.push_back("denyoom");
   if (command->has(Command::kAdmin)) flags.push_back("admin");
   if (command->has(Command::kBeforeLogin)) flags.push_back("no_auth");
-  if (command->procedure == sintercard || (command->on_key && command->keys.first == 0))
-    flags.push_back("movablekeys");
+  if (command->has(Command::kBlocks)) flags.push_back("blocking");
+  if (command->keys.count != 0) flags.push_back("movablekeys");
   out.set(flags.size());
   for (const char* flag : flags) out.status(flag);
   for (const int8_t position : {command->keys.first, command->keys.last, command->keys.step})

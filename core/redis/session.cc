@@ -60,6 +60,11 @@ std::string error_text(const ClientError& error, Operation operation) {
   return concat({error_code(error, operation), " ", error.message, hint.empty() ? "" : "; ", hint});
 }
 
+uint64_t PendingWrites::group_of(const Command& push, Arguments arguments) {
+  const bool has_key = push.group == CommandGroup::kList && arguments.size() > 1;
+  return (has_key ? cluster::ring_hash(/*bucket=*/0, arguments[1]) : 0) | (kMixed + 1);
+}
+
 Session::Session(SessionHost& session_host, ClientInfo client_info)
     : host(session_host), client(std::move(client_info)) {}
 
@@ -77,7 +82,8 @@ bool Session::can_start(Arguments arguments) const {
   const Command* const command = find_command(arguments[0]);
   if (!command) return jobs_.empty();
   if (command->has(Command::kChangesSession) || command->has(Command::kOrdered) ||
-      large_reply_tags_.size() >= kMaxLargeReplies)
+      command->has(Command::kBlocks) || pending_writes_.delays(*command, arguments) ||
+      is_blocking() || large_reply_tags_.size() >= kMaxLargeReplies)
     return false;
   if (jobs_.empty()) return true;
   const CommandScope scope = scope_of(*command, arguments);
@@ -89,9 +95,35 @@ bool Session::can_start(Arguments arguments) const {
          });
 }
 
+bool Session::is_blocking() const {
+  return !jobs_.empty() && jobs_.back().command().has(Command::kBlocks);
+}
+
+void Session::begin_blocking(uint64_t waiter) {
+  waiter_ = waiter;
+  client.is_blocked = true;
+  update_client_list();
+}
+
+void Session::end_blocking() {
+  waiter_ = 0;
+  unblocked_us_ = host.monotonic_us();
+  client.is_blocked = false;
+  update_client_list();
+}
+
+ClientRequest Session::make_wait_request(uint64_t waiter, uint32_t limit_ms) const {
+  ClientRequest request = make_database_request(Operation::kRedisWait);
+  request.amount = waiter;
+  request.limit = limit_ms;
+  return request;
+}
+
 bool Session::is_single_request(const Command& command, Arguments arguments) {
   if (!command.on_key || !command.procedure) return command.on_key != nullptr;
   if (command.needs == Needs::kAllMembers) return false;
+  // Only a pop of one element is certain to fit into one page.
+  if (command.walks_rows()) return arguments.size() == 2;
   if (command.keys.last < 0) return arguments.size() == size_t(command.keys.step) + 1;
   const size_t members = member_count(command, arguments);
   const bool writes = command.has(Command::kWrites);
@@ -121,6 +153,9 @@ std::string Session::admission_error(const Command& command, Arguments arguments
                    "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in "
                    "this context"});
   }
+  if (command.group == CommandGroup::kList && command.keys.last == 2 &&
+      arguments[1] != arguments[2])
+    return two_keys_error(command.name);
   if (transaction && command.group == CommandGroup::kPubSub &&
       command.has(Command::kChangesSession))
     return "ERR Command not allowed inside a transaction";
@@ -167,6 +202,7 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
   if (!command || !error.empty()) {
     if (matches_keyword(arguments[0], "exec")) {
       transaction.reset();
+      watch.reset();
       error = "EXECABORT Transaction discarded because of: " +
               (error.starts_with("ERR ") ? error.substr(4) : error);
     }
@@ -192,6 +228,8 @@ void Session::start(uint32_t command_id, Arguments arguments, std::string_view e
     }
     return host.respond(command_id, "+QUEUED\r\n");
   }
+  if (jobs_.empty() && single_requests_ == 0) pending_writes_ = {};
+  pending_writes_.add(*command, arguments);
   const CommandScope scope = jobs_.empty() ? CommandScope{} : scope_of(*command, arguments);
   Job* const awaited = last_conflict(scope, jobs_.end());
   if (awaited && scope.key && awaited->try_batch(command_id, *command, arguments, encoded)) return;
@@ -302,7 +340,7 @@ void Session::complete(uint32_t tag, ClientReply&& reply) {
   const auto request = job_requests_.extract(tag);
   VORDB_ASSERT(!request.empty(), "each request of a job must get exactly one reply");
   const auto [job, index] = request.mapped();
-  job->store_reply(index, std::move(reply));
+  if (job) job->store_reply(index, std::move(reply));
 }
 
 void Session::finish_reply(const std::string& bucket, ClientReply* reply) {
@@ -321,12 +359,20 @@ void Session::submit_job_request(Job& job, size_t index, ClientRequest&& request
   host.submit(tag, std::move(request));
 }
 
+void Session::submit_detached(ClientRequest&& request) {
+  const uint32_t tag = std::exchange(next_job_tag_, next_job_tag_ + 2);
+  job_requests_[tag] = {nullptr, 0};
+  host.submit(tag, std::move(request));
+}
+
 bool Session::has_ready_jobs() const {
   return std::any_of(jobs_.begin(), jobs_.end(), [](const Job& job) { return job.is_ready(); });
 }
 
 // A queued job follows the jobs that it waits for, so it starts in the pass in which they finish.
 void Session::resume_jobs() {
+  if (waiter_ != 0 && !may_block())
+    submit_detached(make_wait_request(std::exchange(waiter_, 0), /*limit_ms=*/0));
   for (auto next = jobs_.begin(); next != jobs_.end();) {
     const auto job = next++;
     if (job->is_started() ? job->is_ready() : !last_conflict(job->scope(), job)) advance(job);
@@ -349,7 +395,8 @@ ClientRequest Session::make_database_request(Operation operation) const {
   request.operation = operation;
   request.user = host.user();
   request.bucket = client.database;
-  request.allows_stale = client.allows_stale_reads;
+  // A watch and a blocked command depend on the home.
+  request.allows_stale = client.allows_stale_reads && !watch && !is_blocking();
   return request;
 }
 
@@ -359,7 +406,7 @@ ClientRequest Session::key_request(const Command& command, Arguments arguments,
                                                                            : Operation::kRedisRead);
   request.key = stored_key(first_key(command, arguments));
   request.runs_script = command.has(Command::kScript);
-  request.is_read_only = request.runs_script && !command.has(Command::kWrites);
+  request.is_read_only = command.runs_as_mutation() && !command.has(Command::kWrites);
   request.value = std::move(encoded);
   request.is_resp3 = client.is_resp3;
   request.returns_data = returns_data(command, arguments);

@@ -32,6 +32,36 @@ struct Transaction {
   bool has_failed = false;  // a command could not be queued
 };
 
+// The result of WATCH.
+struct Watch {
+  std::string database;
+  std::string key;
+  std::string token;  // for the owner of the key, to determine whether it has changed
+};
+
+// A push must follow the connection's earlier writes, which may hold the data of the job that it
+// adds (B3 in docs/internals/redis.md). This records the writes that have not finished.
+class PendingWrites {
+ public:
+  // Whether the command is a push that must wait for them.
+  bool delays(const Command& command, Arguments arguments) const {
+    return command.has(Command::kPushes) && group_ != kNone &&
+           group_ != group_of(command, arguments);
+  }
+  void add(const Command& command, Arguments arguments) {
+    if (!command.has(Command::kWrites)) return;
+    const uint64_t group = command.has(Command::kPushes) ? group_of(command, arguments) : kMixed;
+    group_ = group_ == kNone || group_ == group ? group : kMixed;
+  }
+
+ private:
+  static constexpr uint64_t kNone = 0, kMixed = 1;
+  // Pushes of one group do not wait for each other: those on one list, or all ZADD commands.
+  static uint64_t group_of(const Command& push, Arguments arguments);
+
+  uint64_t group_ = kNone;
+};
+
 // The data that a command may access.
 struct CommandScope {
   bool is_read_only = false;
@@ -75,6 +105,14 @@ class Session {
   // Reports that the node is shutting down. The remaining reads of transactions without writes
   // fail.
   void drain() { is_draining_ = true; }
+  // Reports that the client will send nothing more. It has probably closed the connection.
+  void end_input() { has_input_ended_ = true; }
+  // Whether a command such as BLPOP is running. No other can start, but the host must keep reading,
+  // or it would not notice that the client is gone. The three functions above end the command, as
+  // its timeout does, once resume_jobs() is called and a pop in flight has finished.
+  bool is_blocking() const;
+  // The monotonic time at which a command last stopped waiting for elements.
+  uint64_t unblocked_us() const { return unblocked_us_; }
 
   // Calls Broker::take_messages(), and updates `awaits_messages`. Returns the reason if the
   // connection must be closed instead, and otherwise null.
@@ -89,12 +127,20 @@ class Session {
   SessionHost& host;
   ClientInfo client;
   std::optional<Transaction> transaction;  // set between MULTI and EXEC
+  std::optional<Watch> watch;              // set between WATCH and EXEC
   Broker::SubscriberId subscriber = 0;     // 0: the broker does not know this session
   // No command may start before the next take_messages(), because its reply would be misplaced.
   bool awaits_messages = false;
 
   // Whether disconnect() or drain() has been called.
   bool is_ending() const { return is_disconnected_ || is_draining_; }
+  bool may_block() const { return !is_ending() && !has_input_ended_; }
+  // Bracket the wait of a blocked command, whose first waiter has this ID
+  // (core/api/key_interest.h).
+  void begin_blocking(uint64_t waiter);
+  void end_blocking();
+  // Returns the request that suspends the blocked command for at most `limit_ms`.
+  ClientRequest make_wait_request(uint64_t waiter, uint32_t limit_ms) const;
   // Whether the command certainly fits into one request to the coordinator, and needs no coroutine.
   static bool is_single_request(const Command& command, Arguments arguments);
   // The result points into `arguments`.
@@ -110,6 +156,8 @@ class Session {
   void finish_reply(const std::string& bucket, ClientReply* reply);
   // Sends a request for `job`. The reply is passed to Job::store_reply() with `index`.
   void submit_job_request(Job& job, size_t index, ClientRequest&& request);
+  // Sends a request whose reply is ignored.
+  void submit_detached(ClientRequest&& request);
   // Updates this connection's row in the output of CLIENT LIST. Call after changing `client`.
   void update_client_list();
 
@@ -134,6 +182,10 @@ class Session {
 
   bool is_disconnected_ = false;
   bool is_draining_ = false;
+  bool has_input_ended_ = false;
+  uint64_t waiter_ = 0;  // of the blocked command; 0 if there is none, or it was interrupted
+  uint64_t unblocked_us_ = 0;
+  PendingWrites pending_writes_;   // since no command was in flight
   bool is_script_cached_ = false;  // set within try_start_cached_script()
   uint32_t single_requests_ = 0;   // requests in flight that belong to no job
   // The tags of those among them that are writes with a possibly large reply. Unlike the reply to a
@@ -141,7 +193,7 @@ class Session {
   std::vector<uint32_t> large_reply_tags_;
   std::list<Job> jobs_;  // in the order of their commands
   // Maps the tag of each job's request in flight to the arguments of submit_job_request(). Jobs use
-  // odd tags, and other requests use even ones.
+  // odd tags, and other requests use even ones. The job of a detached request is null.
   std::map<uint32_t, std::pair<Job*, size_t>> job_requests_;
   uint32_t next_job_tag_ = 1;
   struct RecentKey {

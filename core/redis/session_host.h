@@ -26,6 +26,7 @@ struct ClientInfo {
   std::string database = "redis-0";  // a bucket name
   bool is_resp3 = false;
   bool allows_stale_reads = false;  // set by READONLY
+  bool is_blocked = false;          // waits in BLPOP or a similar command
   size_t subscriptions = 0;         // to channels and patterns
   size_t patterns = 0;
   std::string name;
@@ -43,6 +44,7 @@ struct ServerInfo {
   uint64_t uptime_seconds = 0;
   uint64_t resident_bytes = 0;
   uint64_t connected_clients = 0;
+  uint64_t blocked_clients = 0;
   // Totals of the Redis port since the process started.
   uint64_t connections = 0, commands = 0, received_bytes = 0, sent_bytes = 0, hits = 0, misses = 0;
   uint64_t commands_per_second = 0;

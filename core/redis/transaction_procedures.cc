@@ -1,7 +1,10 @@
-// MULTI, EXEC and DISCARD. The commands of a transaction on one key run as one request, and so are
-// atomic on the owner that executes them. If they exceed the limits of a request, the transaction
-// fails without effect. Any other transaction runs like a pipeline. A batch of pipelined writes
-// (job.h) runs like a transaction on one key, but need not be atomic.
+// MULTI, EXEC, DISCARD and WATCH. The commands of a transaction on one key run as one request, and
+// so are atomic on the owner that executes them. If they exceed the limits of a request, the
+// transaction fails without effect. Any other transaction runs like a pipeline. A batch of
+// pipelined writes (job.h) runs like a transaction on one key, but need not be atomic.
+//
+// After WATCH, the check of the watched key and the commands on that key are one request. The other
+// commands run only if the check has succeeded (B2 in docs/internals/redis.md).
 #include <algorithm>
 #include <utility>
 
@@ -17,7 +20,8 @@ namespace {
 constexpr size_t kErrorBytes = 128;  // replacing a smaller reply with an error would save nothing
 constexpr std::string_view kTooLargeError =
     "EXECABORT the transaction on one key is too large to be atomic, and had no effect; the limits "
-    "are 10,000 commands, 1,000 members, 10 MB and, if it only reads, 50,000 visited members; "
+    "are 10,000 commands, 1,000 members, 10 MB, 10,000 members removed by range and, if it only "
+    "reads, 50,000 visited members; "
     "split it, or use a pipeline without MULTI";
 
 // The arguments are decoded on demand, because they need several times the memory of `encoded`.
@@ -65,7 +69,8 @@ Queue commands_on_one_name(Queue queue) {
   const std::string_view key = keys_of(*queue[0].command, queue[0].arguments())[0];
   for (const QueuedCommand& each : queue) {
     const std::vector<std::string_view> keys = keys_of(*each.command, each.arguments());
-    if (each.command->procedure == rename) return {};
+    if (each.command->procedure == rename || each.command->procedure == combine_sorted_sets)
+      return {};
     if (keys.empty() ? each.accesses_data()
                      : size_t(std::count(keys.begin(), keys.end(), key)) != keys.size())
       return {};
@@ -133,8 +138,11 @@ Task run_in_order(Job& job, Queue queue) {
   while (!queue.empty()) {
     size_t count = 0;
     std::string error;
+    PendingWrites writes;
     for (size_t reserved_bytes = 0; count < queue.size(); ++count) {
       const ArgumentList arguments = queue[count].arguments();
+      if (writes.delays(*queue[count].command, arguments)) break;
+      writes.add(*queue[count].command, arguments);
       if (writes_and_returns_value(*queue[count].command, arguments)) {
         reserved_bytes += kMaxValueBytes;
         if (job.output.size() + reserved_bytes > Job::kMaxReplyBytes) {
@@ -200,12 +208,9 @@ void append_program_reply(Job& job, const QueuedCommand& each, std::string_view 
 }
 
 ClientRequest program_request(Job& job, Queue commands, std::string_view program) {
-  ArgumentList first;
-  std::string_view rest = program;
-  take_command(rest, &first);
-  std::string unused_error;
+  const QueuedCommand& first = commands[0];  // it has the key
   ClientRequest request =
-      job.session.key_request(*resolve_command(first, &unused_error), first, std::string(program));
+      job.session.key_request(*first.command, first.arguments(), std::string(program));
   bool writes = false;
   for (const QueuedCommand& each : commands) {
     if (!each.accesses_data()) continue;
@@ -214,7 +219,7 @@ ClientRequest program_request(Job& job, Queue commands, std::string_view program
     writes |= each.command->has(Command::kWrites);
     request.returns_data |= returns_data(*each.command, each.arguments());
   }
-  request.is_read_only = request.runs_script && !writes;
+  request.is_read_only = request.operation == Operation::kRedisWrite && !writes;
   return request;
 }
 
@@ -263,7 +268,92 @@ Task run_atomically(Job& job, Queue queue, const Plan& plan) {
   co_await run_in_order(job, queue.subspan(first + commands.size()));
 }
 
+// Finds the commands on the watched key, by their indexes. Returns the error if one of them cannot
+// run together with the check, and otherwise an empty string.
+std::string find_watched_commands(const Session& session, const Watch& watch, Queue queue,
+                                  std::vector<size_t>* indexes) {
+  std::string selected = session.client.database;
+  for (size_t i = 0; i < queue.size(); ++i) {
+    const Command& command = *queue[i].command;
+    const ArgumentList arguments = queue[i].arguments();
+    const std::vector<std::string_view> keys = keys_of(command, arguments);
+    const bool is_watched =
+        selected == watch.database && std::ranges::find(keys, watch.key) != keys.end();
+    const bool is_one_step = command.on_key && has_one_key(command, arguments) &&
+                             first_key(command, arguments) == watch.key;
+    if (command.procedure == select) {
+      DatabaseChoice choice = choose_database(session.host, arguments[1]);
+      if (choice.error.empty()) selected = std::move(choice.bucket);
+    } else if (command.has(Command::kChangesSession) || command.procedure == flush ||
+               (is_watched && !is_one_step)) {
+      return concat(
+          {"EXECABORT the transaction had no effect, because its ", to_upper(command.name),
+           " cannot be atomic with the check of the watched key; use commands on that key "
+           "alone"});
+    } else if (is_watched) {
+      indexes->push_back(i);
+    }
+  }
+  return {};
+}
+
+Task run_watched(Job& job, Queue queue, const Watch& watch) {
+  std::vector<size_t> indexes;
+  if (const std::string error = find_watched_commands(job.session, watch, queue, &indexes);
+      !error.empty())
+    co_return job.out().error(error);
+  const std::string check = encode_command(ArgumentList{"check-watch", watch.key, watch.token});
+  std::vector<QueuedCommand> commands{{find_internal_command("check-watch"), check}};
+  for (const size_t index : indexes) commands.push_back(queue[index]);
+  const std::string program = encode_program(commands);
+  if (!Program(program).is_valid()) co_return job.out().error(kTooLargeError);
+  std::string selected = std::exchange(job.session.client.database, watch.database);
+  ClientReply reply;
+  co_await job.send(program_request(job, commands, program), &reply);
+  job.session.client.database = std::move(selected);
+  std::string_view replies = reply.value;
+  if (is_too_large(reply)) co_return job.out().error(kTooLargeError);
+  if (is_error(replies)) co_return job.out().raw(replies);
+  if (take_number(replies) == 0) co_return job.out().null_array();
+  job.out().array(queue.size());
+  size_t next = 0;
+  for (const size_t index : indexes) {
+    co_await run_in_order(job, queue.subspan(next, index - next));
+    job.output += take_reply(replies);
+    next = index + 1;
+  }
+  co_await run_in_order(job, queue.subspan(next));
+}
+
 }  // namespace
+
+// A repeated WATCH of the key keeps the earlier token.
+Task watch(Job& job, Arguments args) {
+  Session& session = job.session;
+  if (session.transaction) co_return job.out().error("ERR WATCH inside MULTI is not allowed");
+  const bool has_other_key = session.watch && (session.watch->key != args[1] ||
+                                               session.watch->database != session.client.database);
+  if (has_other_key || !has_one_key(job.command(), args)) {
+    co_return job.out().error(
+        "ERR WATCH of a second key would have to be atomic on two keys, but VorDB is atomic on "
+        "only "
+        "one; watch a single key, such as a version counter");
+  }
+  if (session.watch) co_return job.out().ok();
+  ClientRequest request = job.request({"begin-watch", args[1]});
+  request.allows_stale = false;
+  ClientReply reply;
+  co_await job.send(std::move(request), &reply);
+  std::string_view token = reply.value;
+  if (is_error(token)) co_return job.out().raw(token);
+  session.watch = {session.client.database, std::string(args[1]), std::string(take_bulk(token))};
+  job.out().ok();
+}
+
+Task unwatch(Job& job, Arguments) {
+  job.session.watch.reset();
+  co_return job.out().ok();
+}
 
 Task multi(Job& job, Arguments) {
   if (job.session.transaction) co_return job.out().error("ERR MULTI calls can not be nested");
@@ -274,6 +364,7 @@ Task multi(Job& job, Arguments) {
 Task discard(Job& job, Arguments) {
   if (!job.session.transaction) co_return job.out().error("ERR DISCARD without MULTI");
   job.session.transaction.reset();
+  job.session.watch.reset();
   job.out().ok();
 }
 
@@ -281,6 +372,7 @@ Task exec(Job& job, Arguments) {
   if (!job.session.transaction) co_return job.out().error("ERR EXEC without MULTI");
   const Transaction transaction = std::move(*job.session.transaction);
   job.session.transaction.reset();
+  const std::optional<Watch> watched = std::exchange(job.session.watch, std::nullopt);
   if (transaction.has_failed)
     co_return job.out().error("EXECABORT Transaction discarded because of previous errors.");
   const std::vector<QueuedCommand> queue = decode_queue(transaction.commands, transaction.count);
@@ -288,6 +380,7 @@ Task exec(Job& job, Arguments) {
   job.is_cancellable = std::none_of(queue.begin(), queue.end(), [](const QueuedCommand& each) {
     return each.command->has(Command::kWrites) || each.command->has(Command::kOrdered);
   });
+  if (watched) co_return co_await run_watched(job, queue, *watched);
   const Plan plan = plan_transaction(job.session, queue);
   if (!plan.error.empty()) co_return job.out().error(plan.error);
   job.out().array(queue.size());

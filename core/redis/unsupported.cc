@@ -33,6 +33,8 @@ std::string unsupported_feature(std::string_view command, std::string_view error
     return name;
   if (has_name_after("-ERR unknown subcommand '")) return concat({command, "|", name});
   if (has_name_after("-ERR a script cannot call ")) return concat({name, " in a script"});
+  if (error.find("atomic on two keys") != std::string_view::npos)
+    return concat({command, " on two keys"});
   if (error.starts_with("-ERR a script may access only one key")) return "scripts on several keys";
   if (error.find(kNoNotificationsReason) != std::string_view::npos) return "keyspace notifications";
   return {};

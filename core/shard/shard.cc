@@ -236,6 +236,7 @@ struct Shard::Call final : LocalVnodes {
   void handle(ActorId, KeyReadReply&& m) { step_coordinator(std::move(m)); }
   void handle(ActorId, KeyListReply&& m) { step_coordinator(std::move(m)); }
   void handle(ActorId, const KeyAck& m) { step_coordinator(m); }
+  void handle(ActorId, const KeyWake& m) { step_coordinator(m); }
   void handle(ActorId to, Observation&& m) {
     if (to.kind == ActorKind::kCoordinator) return step_coordinator(m);
     s.node_context.add(m);

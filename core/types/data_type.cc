@@ -22,7 +22,8 @@ ReadQuery ReadQuery::of(const KeyRead& read) {
           .subkeys = read.subkeys,
           .program = read.program,
           .parsed = &read.parsed,
-          .is_resp3 = read.is_resp3};
+          .is_resp3 = read.is_resp3,
+          .watch_id = read.watch_id.value_or(0)};
 }
 
 // A scan with an empty `begin` starts at the first subkey, so it reads the header too.
@@ -64,6 +65,10 @@ Edit DataType::replace(KeyState& state, Replacements&& entries) const {
   Edit edit;
   for (auto& [subkey, entry] : entries) edit.replace(state, std::string(subkey), std::move(entry));
   return edit;
+}
+
+bool DataType::is_visible_change(const KeyState&, const Edit& edit, uint64_t) const {
+  return !edit.changes.empty();
 }
 
 std::optional<Hlc> DataType::due_time(std::string_view, const crdt::Entry&) const {

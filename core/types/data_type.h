@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "core/api/key_interest.h"
 #include "core/api/messages.h"
 #include "core/api/selection.h"
 #include "core/cluster/config/configuration.h"
@@ -35,8 +36,9 @@ namespace vordb::types {
 // The entries that a task needs. An empty plan loads nothing.
 struct LoadPlan {
   bool needs_header = false;
-  Selection selection = {};  // without `needs_header`, it may include entries of the header
-  uint64_t seed = 0;         // determines random choices; returned in WriteContext and ReadQuery
+  Selection selection = {};   // without `needs_header`, it may include entries of the header
+  uint64_t seed = 0;          // determines random choices; returned in WriteContext and ReadQuery
+  KeyInterest interest = {};  // of a read
 };
 
 // The result of a LoadPlan. For a write, it includes uncommitted writes, and the edit modifies
@@ -48,6 +50,7 @@ struct LoadedKey {
   std::string_view last_subkey = {};  // with `page_end`, the last subkey that it has read
   uint64_t member_bytes = 0;          // the size of the members that were read from the disk
   bool is_too_large = false;          // the load was abandoned at the node's size limit
+  RangeLoad ranges = {};
 
   bool has_more() const { return !page_end.empty(); }
 };
@@ -118,6 +121,8 @@ struct WriteContext {
   ScriptCost script_cost = {};       // of the earlier runs, which lacked members and were discarded
   bool allows_blind_writes = false;  // as in PlanContext
   bool is_disk_low = false;          // a command that adds data aborts the script
+
+  uint64_t watch_id = 0;  // of the key's watch, which ends with each visible change; 0: none
 };
 
 // The parameters of a read that determine its response.
@@ -138,6 +143,11 @@ struct ReadQuery {
   std::string_view last_subkey = {};  // if so, the last subkey that the owners have read
   std::string_view page_end = {};     // for a program: LoadedKey::page_end
   bool is_too_large = false;          // LoadedKey::is_too_large
+  uint64_t watch_id = 0;              // of the watch that the read has begun or joined
+  RangeLoad ranges = {};
+  // Receives Edit::missing_ranges of a read, whose response is then void. May be null if the state
+  // has all members.
+  std::vector<Fetch>* missing_ranges = nullptr;
 
   static ReadQuery of(const KeyRead& read);
 };
@@ -197,6 +207,9 @@ class DataType {
   using Replacements = absl::InlinedVector<std::pair<std::string_view, crdt::Entry>, 1>;
   // Overwrites each given subkey with its entry, and updates the summary.
   virtual Edit replace(KeyState& state, Replacements&& entries) const;
+
+  // Whether a client could notice `edit`, which ends a watch of the key. `state` has the header.
+  virtual bool is_visible_change(const KeyState& state, const Edit& edit, uint64_t now_ms) const;
 
   // ---- garbage collection of single entries, which each owner performs on its own (D11, D13)
 

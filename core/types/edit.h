@@ -7,12 +7,14 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/container/inlined_vector.h"
 #include "core/api/client_api.h"
 #include "core/api/script_progress.h"
 #include "core/crdt/key_state.h"
 #include "core/crdt/vnode_clock.h"
+#include "core/types/layout.h"
 
 namespace vordb::types {
 
@@ -56,6 +58,8 @@ struct Edit {
   bool is_purge = false;
   // Set if the key was too large for one step. A purge resumes at this subkey, a deletion after it.
   std::optional<std::string> resume_after;
+  uint64_t added_elements = 0;  // the number of blocked clients that the edit may serve
+  uint8_t added_queue = 0;      // the kind of these elements, as defined by the data type
 
   // ---- for a client's mutation
   std::optional<ClientError> error;  // if set, the mutation is rejected, and nothing is stored
@@ -66,6 +70,9 @@ struct Edit {
   uint64_t expanded_bytes = 0;
   // Set if a script needs more entries. Nothing is stored, and the step must be planned again.
   Box<ScriptProgress> next_run;
+  // The ordered rows that the step lacked. Nothing is stored, and the loaded entries are unchanged.
+  // The step runs again once these are loaded too.
+  std::vector<Fetch> missing_ranges;
   // Set if the key's expired members must be purged first. Nothing is stored.
   bool needs_purge = false;
 };

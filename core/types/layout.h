@@ -5,6 +5,9 @@
 //
 // The header may begin with a *summary*, which each owner derives from the other entries, for
 // example to count the members. It is written with them, and is never replicated.
+//
+// *Ordered rows*, such as list elements, are sorted in the order that clients see. A request finds
+// out which of them it needs only as it runs. It then *extends* its load, and runs again.
 #pragma once
 
 #include <cstdint>
@@ -58,9 +61,19 @@ struct Fetch {
   uint32_t sample_slack = 0;
   bool skips_removed = false;  // whether removed entries and reset counters are skipped
   bool is_skipping = false;    // the last read found no wanted member, so the next ignores `limit`
+  // Fetches the first `limit` live ordered rows, and adds to KeyState::complete_ranges.
+  bool is_ordered = false;
+  bool is_reverse = false;  // with `is_ordered`: the rows are counted from `end`
 
   bool is_sample() const { return sample_slack != 0; }
-  VORDB_FIELDS(Fetch, begin, end, limit, since, sample_slack, skips_removed, is_skipping)
+  VORDB_FIELDS(Fetch, begin, end, limit, since, sample_slack, skips_removed, is_skipping,
+               is_ordered, is_reverse)
+};
+
+// The state of a request's loads of ordered rows.
+struct RangeLoad {
+  uint32_t extensions = 0;    // the number of earlier runs that lacked rows
+  bool is_page_full = false;  // the request should end its page instead of loading more
 };
 
 // The reads that load the selected members of a key.

@@ -1,5 +1,5 @@
-// The facts about Redis requests that code outside core/types needs besides DataType. redis_type.cc
-// also implements the DataType of Redis keys.
+// The facts about Redis requests that code outside core/types needs besides DataType.
+// redis/redis_type.cc also implements the DataType of Redis keys.
 #pragma once
 
 #include <string>
@@ -10,7 +10,7 @@
 
 namespace vordb::types {
 
-// Whether the commands are sent as a mutation: one of them writes, or is a script, even EVAL_RO.
+// Whether the commands are sent as a mutation: one writes, checks a watch, or is any script.
 // `commands` is the RESP encoding of one command, or of a transaction on one key.
 bool redis_commands_write(std::string_view commands);
 // Sets `returns_data` and `runs_script` from the request's commands. They make a write also require

@@ -279,6 +279,7 @@ void Dispatcher::on_configuration_change() {
 void Dispatcher::tick() {
   if (vnode.is_erased() || turn.env.buggify(VnodeFaultPoint::kSkipTick)) return;
   collector().continue_scans();
+  if (!vnode.observers.empty()) vnode.observers.expire_waiters(turn.env.clock.monotonic_us());
   if (lister().take_sweep_request()) sweep();
   // Spreads the work of the next checkpoint over a sync interval.
   if (turn.journal.is_checkpoint_near(turn.env.knobs.vnode, turn.options.sync_interval_ms))

@@ -43,7 +43,8 @@ inline constexpr std::array<const char*, kLoopEventCount + std::variant_size_v<M
                    "link_changed",
                    "broadcast",
                    "broadcast_reply",
-                   "scrub_command"};
+                   "scrub_command",
+                   "key_wake"};
 static_assert(kEventNames.back() != nullptr, "kEventNames must have an entry for every message");
 
 inline constexpr const char* kActorNames[] = {"membership", "coordinator", "vnode"};

@@ -224,6 +224,10 @@ void encode_body(const KeyAck& from, pb::PeerMessage* out) {
   to->set_conflict(from.is_conflict);
 }
 
+void encode_body(const KeyWake& from, pb::PeerMessage* out) {
+  out->mutable_wake()->set_waiter(from.waiter);
+}
+
 void encode_body(const HomeProbe& from, pb::PeerMessage* out) {
   pb::HomeProbe* to = out->mutable_home_probe();
   to->set_id(from.id);
@@ -412,6 +416,11 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyAck* to) {
   return absl::OkStatus();
 }
 
+absl::Status decode_body(const pb::PeerMessage& message, KeyWake* to) {
+  to->waiter = message.wake().waiter();
+  return absl::OkStatus();
+}
+
 absl::Status decode_body(const pb::PeerMessage& message, HomeProbe* to) {
   const pb::HomeProbe& from = message.home_probe();
   *to = {message.from_node(), placement_of(message),       from.id(),
@@ -503,6 +512,8 @@ absl::StatusOr<Envelope> from_peer(const pb::PeerMessage& message) {
       return envelope_of<KeyListReply>(message, ActorKind::kCoordinator);
     case Body::kAck:
       return envelope_of<KeyAck>(message, ActorKind::kCoordinator);
+    case Body::kWake:
+      return envelope_of<KeyWake>(message, ActorKind::kCoordinator);
     case Body::kBroadcast:
       return envelope_of<Broadcast>(message, ActorKind::kCoordinator);
     case Body::kBroadcastReply:

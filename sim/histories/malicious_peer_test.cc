@@ -112,6 +112,7 @@ class Cluster {
     collect_samples();
     make_bootstrap_samples();
     make_handshake_sample();
+    make_wake_sample();
     make_force_samples();
   }
 
@@ -192,6 +193,13 @@ class Cluster {
       if (kept.size() < kMaxSamples) kept.push_back(std::move(message));
     }
     harness.sent_messages.clear();
+  }
+
+  // The workload has no blocked clients.
+  void make_wake_sample() {
+    pb::PeerMessage message = samples.at("ack").front();
+    message.mutable_wake()->set_waiter(1);
+    samples["wake"].push_back(message);
   }
 
   // No member was ever unreachable, so the workload produced no handshake.

@@ -193,6 +193,7 @@ constexpr std::array<MessageSpec, kMessageTypeCount> kTable = {
     // ---- between coordinators
     between_coordinators(Body::kBroadcast),
     between_coordinators(Body::kBroadcastReply),
+    between_coordinators(Body::kWake),
 
     // ---- membership
     paxos_message(Inner::kPrepare),

@@ -15,8 +15,10 @@ void set_quorums(Bucket& bucket, BucketQuorums quorums) {
 
 // Without a TTL, keys are read and written without regard to expiry. Turning it off would therefore
 // revive expired keys, and turning it on would split a key into parts with and without an expiry.
+// This does not apply to Redis keys, each of which has its own expiration time.
 absl::Status check_ttl_update(const BucketConfig& before, uint64_t ttl_seconds) {
-  if ((before.ttl_seconds == 0) == (ttl_seconds == 0)) return absl::OkStatus();
+  if (before.type == BucketType::kRedis || (before.ttl_seconds == 0) == (ttl_seconds == 0))
+    return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("ttl_seconds cannot change from ", before.ttl_seconds, " to ", ttl_seconds,
                    ", because expiry cannot be turned on or off; create another bucket, and copy "

@@ -309,10 +309,6 @@ absl::Status check_bucket_config(const BucketConfig& config) {
     return absl::InvalidArgumentError(
         absl::StrCat("ttl_seconds must be at most ", kMaxTtlSeconds, " (100 years)"));
   }
-  if (config.type == BucketType::kRedis && config.ttl_seconds != 0) {
-    return absl::InvalidArgumentError(
-        "a bucket of type redis cannot have ttl_seconds; use EXPIRE on its keys instead");
-  }
   if (config.replication_n < 1 || config.replication_n > kMaxReplication) {
     return absl::InvalidArgumentError("replication_n must be between 1 and 9");
   }

@@ -60,7 +60,7 @@ struct Bucket {
   // Whether a key's expiration time is stored separately from its data and applies to the whole
   // key. Registers store their expiration time with the value instead.
   bool has_expiry_entries() const {
-    return config.type != BucketType::kLww && config.ttl_seconds > 0;
+    return config.ttl_seconds > 0 && config.type != BucketType::kLww && !is_redis();
   }
   bool is_redis() const { return config.type == BucketType::kRedis; }
   bool operator==(const Bucket&) const = default;

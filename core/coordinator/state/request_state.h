@@ -1,5 +1,6 @@
 // The coordinator's per-request state. Each request in flight has a RequestState. One for a key
-// also has a QuorumState, except for a mutation that was sent directly to the local vnode.
+// also has a QuorumState, except for a mutation that was sent directly to the local vnode. That
+// one gets it later if it is retried or its owners change.
 //
 // An owner is a node that stores a replica of the key. A key is stored as entries, such as one per
 // set element, each identified by a subkey. To push entries is to send them from one owner to
@@ -11,6 +12,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>

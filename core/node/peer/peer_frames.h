@@ -28,8 +28,8 @@ namespace vordb {
 inline constexpr size_t kPeerHeaderBytes = 20;
 
 // The range of protocol versions that this binary supports.
-inline constexpr uint32_t kMinPeerVersion = 8;
-inline constexpr uint32_t kMaxPeerVersion = 8;
+inline constexpr uint32_t kMinPeerVersion = 9;
+inline constexpr uint32_t kMaxPeerVersion = 9;
 
 inline constexpr NodeNumber kReportRequest = UINT32_MAX;  // not a member number
 

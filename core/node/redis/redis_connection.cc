@@ -143,6 +143,15 @@ bool RedisConnection::is_backlogged() const {
 
 bool RedisConnection::prepare_read() {
   if (has_parsed_command_ || session_.awaits_messages || is_backlogged()) return false;
+  // While a client waits for elements, only a read can show that it has gone.
+  if (session_.is_blocking() && in_.unread().size() >= kLargeRedisBytes) {
+    if (!session_.client.is_blocked) return false;
+    if (in_.unread().size() >= shared_->limits.max_frame_bytes) {
+      fail_and_close("ERR too many commands follow a blocked one; wait for its reply first");
+      shared_->resume_queue.add(*this);
+      return false;
+    }
+  }
   reserve_input(parser_.expected_bytes());
   update_held_bytes();
   if (in_.capacity() <= FrameBuffer::kSmallBytes || try_make_room()) return true;
@@ -175,6 +184,7 @@ void RedisConnection::run_slice(absl::FunctionRef<void(uint64_t end_us)> work) {
 
 void RedisConnection::handle_input() {
   if (is_disconnected_) session_.disconnect();
+  if (no_more_input_ || close_when_done_) session_.end_input();
   run_slice([this](uint64_t end_us) {
     session_.resume_jobs();
     start_commands(end_us);
@@ -185,7 +195,8 @@ void RedisConnection::handle_input() {
 void RedisConnection::start_commands(uint64_t end_us) {
   while (!is_closed_ && !close_when_done_ && !is_paused() && !is_backlogged()) {
     if (session_.awaits_messages) send_messages();
-    if (is_closed_ || session_.awaits_messages || !parse_next()) return;
+    // A parsed command would stop the reads that detect the end of a blocked client.
+    if (is_closed_ || session_.awaits_messages || session_.is_blocking() || !parse_next()) return;
     if (!parser_.arguments().empty() &&
         (!session_.can_start(parser_.arguments()) || awaits_scripts() || awaits_key_counts()))
       return;
@@ -347,9 +358,11 @@ void RedisConnection::record_reply(const RedisCommand& pending, std::string_view
   const RequestStatus status = status_of_reply(reply);
   if (reads && status == RequestStatus::kNotFound) record_.misses.add(1);
   if (reads && status == RequestStatus::kOk && !pending.key.empty()) record_.hits.add(1);
+  // A wait for elements is not latency.
+  const uint64_t start_us = std::max(pending.start_us, session_.unblocked_us());
   const bool has_timing = pending.timing.local_us + pending.timing.remote_us != 0;
   const uint64_t duration_us =
-      record_request({operation, status, pending.start_us, login_.user(),
+      record_request({operation, status, start_us, login_.user(),
                       has_timing ? pending.timing : std::exchange(job_timing_, {}),
                       session_.client.database, pending.key, command->name});
   CommandCounters& counters =

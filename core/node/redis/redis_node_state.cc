@@ -63,6 +63,8 @@ redis::ServerInfo RedisNodeState::server_info(const NodeActivity& activity, uint
           .uptime_seconds = (system_.steady_us() - started_us_) / 1'000'000,
           .resident_bytes = process.resident_bytes,
           .connected_clients = clients_.size(),
+          .blocked_clients = uint64_t(std::ranges::count_if(
+              clients_, [](const auto& row) { return row.second.is_blocked; })),
           .connections = totals.connections,
           .commands = totals.requests,
           .received_bytes = totals.received_bytes,

@@ -2,7 +2,7 @@
 // (redis/data) to the DataType interface. A program is the list of commands in one request. Rules
 // such as R5 are in docs/internals/redis.md, and those such as D26 in replication.md.
 //
-// A member is a set element or hash field. Members are sorted by a hash of their name, their
+// A member is an element or hash field. Named members are sorted by a hash of their name, their
 // position. The header is the rest of the key: the string, the expiry entry that EXPIRE writes, the
 // summary that counts the members, and the string's subtotals, each of which holds one replica's
 // increments. Overwriting or expiring a key only hides its members. A purge removes them later, and
@@ -10,6 +10,7 @@
 #include "core/types/redis_type.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "core/base/assert.h"
@@ -51,12 +52,15 @@ void add_changes(KeyEditor& editor, Edit& edit) {
     added.subkey = change.subkey;
     added.before = change.before;
     added.after = state.share(change.subkey);
-    added.is_local = change.subkey == crdt::kSummarySubkey;
+    added.is_local = crdt::is_derived(change.subkey);
     // A key without a summary has only its string entry.
     added.is_whole_key = change.subkey == crdt::kStringSubkey && !state.find(crdt::kSummarySubkey);
   }
+  edit.added_elements = editor.added_elements();
   edit.old_due_time = editor.previous_due_time();
-  edit.new_due_time = KeyView(state, /*now_ms=*/0).due_time();
+  const KeyView key(state, /*now_ms=*/0);
+  edit.new_due_time = key.due_time();
+  edit.added_queue = uint8_t(key.type());
 }
 
 Edit to_edit(KeyEditor& editor) {
@@ -75,13 +79,14 @@ bool uses_tombstone(const Program& program, const LoadedKey& key, bool is_sole_o
 // Whether the names of the changed members are too long for the log record of one dot.
 bool exceeds_dot_size(KeyEditor& editor) {
   size_t bytes = 0;
-  for (const KeyEditor::Change& change : editor.finish()) bytes += change.subkey.size();
+  for (const KeyEditor::Change& change : editor.finish())
+    bytes += crdt::is_derived(change.subkey) ? 0 : change.subkey.size();
   return bytes > kMaxDotBytes;
 }
 
 // Like Program::run(), for a program with scripts. The edits must be discarded if it sets
 // `edit.next_run` (a script needs members that are not loaded) or `edit.error` (it was aborted).
-std::optional<std::string> run_with_scripts(const Program& program, const KeyMutation& mutation,
+std::optional<std::string> run_with_scripts(const Program& program, redis::RunContext run,
                                             const LoadedKey& key, const WriteContext& context,
                                             KeyWriter& writer, Edit& edit) {
   // `allows_blind_writes` implies that no entries of removed members are stored, which the summary
@@ -94,11 +99,8 @@ std::optional<std::string> run_with_scripts(const Program& program, const KeyMut
                                .has_all_members = has_all_members,
                                .is_disk_low = context.is_disk_low},
                               writer, *context.clock, *context.load_member);
-  std::optional<std::string> result = program.run(key.state, &writer,
-                                                  {.now_ms = context.stamp.hlc.ms(),
-                                                   .is_resp3 = mutation.is_resp3,
-                                                   .seed = context.seed,
-                                                   .scripts = &scripts});
+  run.scripts = &scripts;
+  std::optional<std::string> result = program.run(key.state, &writer, run);
   if (result) scripts.add_caught_errors(*result);
   // The cost is converted to bytes of the shard's ExpansionBudget (16 MiB), so that further scripts
   // wait for a later turn after about 2,000,000 instructions or 8 ms.
@@ -107,6 +109,9 @@ std::optional<std::string> run_with_scripts(const Program& program, const KeyMut
                                  2000 * (cost.cpu_us - context.script_cost.cpu_us));
   if (std::optional<ScriptProgress> next = scripts.next_run()) {
     edit.next_run = Box<ScriptProgress>(*std::move(next));
+    run.ranges->missing.clear();  // the next run begins with a new load
+  } else if (!run.ranges->missing.empty()) {
+    edit.next_run = Box<ScriptProgress>(scripts.progress());
   } else if (!scripts.error().empty()) {
     // Strips the prefix "ERR " or "OOM ".
     edit.error = rejected(ErrorCode::kBadRequest, scripts.error().substr(sizeof "ERR"), "");
@@ -118,6 +123,57 @@ std::optional<std::string> run_with_scripts(const Program& program, const KeyMut
     }
   }
   return result;
+}
+
+// Runs the commands of a mutation, and sets the fields of `edit` other than its changes. Returns
+// false if the changes must be discarded.
+bool run_commands(const Program& program, const KeyMutation& mutation, const LoadedKey& key,
+                  const WriteContext& context, KeyWriter& writer, Edit& edit) {
+  std::optional<redis::RangeContext> ranges;
+  if (program.may_walk_rows()) ranges = program.make_range_context(key.ranges);
+  const redis::RunContext run{.now_ms = context.stamp.hlc.ms(),
+                              .is_resp3 = mutation.is_resp3,
+                              .seed = context.seed,
+                              .ranges = ranges ? &*ranges : nullptr,
+                              .watch_id = context.watch_id};
+  // The database's TTL applies last, so that a transaction can test for a key without one.
+  const uint64_t ttl_ms = context.bucket.ttl_ms();
+  if (ttl_ms != 0 && !program.is_transaction())
+    writer.set_default_string_expiry(run.now_ms + ttl_ms);
+  std::optional<std::string> result =
+      program.has(redis::Command::kScript)
+          ? run_with_scripts(program, run, key, context, writer, edit)
+          : program.run(key.state, &writer, run);
+  if (ranges && !ranges->missing.empty()) {
+    writer.editor().roll_back();
+    edit.missing_ranges = std::move(ranges->missing);
+    return false;
+  }
+  if (program.may_expand())
+    edit.expanded_bytes += key.state.bytes() + (result ? result->size() : redis::kMaxKeyReplyBytes);
+  if (edit.next_run || edit.error) return false;
+  const bool is_partly_deleted =
+      key.has_more() && writer.has_removed_key() && !program.is_transaction();
+  if (ttl_ms != 0 && !is_partly_deleted)
+    writer.apply_default_expiry(run.now_ms, run.now_ms + ttl_ms);
+  edit.needs_purge = writer.needs_purge();
+  if (edit.needs_purge) return false;
+  // Only scripts, transactions and SPOP can change too much for one dot. The client's node has
+  // split other commands by size, and a step of DEL or of a walk is limited to a page.
+  const bool may_exceed_dot = program.is_transaction() || key.selection.scan == MemberScan::kSample;
+  if (!result || (may_exceed_dot && exceeds_dot_size(writer.editor()))) {
+    edit.error = redis::too_large_error();
+    return false;
+  }
+  edit.result = *std::move(result);
+  return true;
+}
+
+// What a client can see of a key, apart from its members.
+auto visible_header(const KeyView& key) {
+  const std::optional<redis::Value> value = key.string();
+  return std::tuple(key.type(), key.instance(), key.size(), key.expires_at_ms(),
+                    std::string(value ? value->text() : ""));
 }
 
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and never deleted
@@ -155,7 +211,8 @@ class RedisType final : public DataType {
     const Program& program = query.parsed->parse<Program>(query.program);
     if (!program.is_valid()) return {.needs_header = true};  // read() rejects it
     const uint64_t seed = program.draw_seed(random);
-    return {/*needs_header=*/true, program.select(query.after.value_or(""), seed), seed};
+    return {/*needs_header=*/true, program.select(query.after.value_or(""), seed), seed,
+            program.interest()};
   }
 
   ClientReply read(const ReadQuery& query, const KeyState& state) const override {
@@ -167,9 +224,17 @@ class RedisType final : public DataType {
       return ClientReply::from_error(redis::too_large_error());
     // After the highest position, that of `page_end` wraps around to 0, so this is the last page.
     const std::string_view page_end = redis::position_of(query.page_end) == 0 ? "" : query.page_end;
-    ClientReply reply = redis::to_client_reply(program.run(
-        state, /*writer=*/nullptr,
-        {query.now_ms, query.is_resp3, query.seed, query.after.value_or(""), page_end}));
+    std::optional<redis::RangeContext> ranges;
+    if (program.may_walk_rows()) ranges = program.make_range_context(query.ranges);
+    ClientReply reply = redis::to_client_reply(program.run(state, /*writer=*/nullptr,
+                                                           {.now_ms = query.now_ms,
+                                                            .is_resp3 = query.is_resp3,
+                                                            .seed = query.seed,
+                                                            .page_begin = query.after.value_or(""),
+                                                            .page_end = page_end,
+                                                            .ranges = ranges ? &*ranges : nullptr,
+                                                            .watch_id = query.watch_id}));
+    if (ranges && query.missing_ranges) *query.missing_ranges = std::move(ranges->missing);
     if (!page_end.empty() && is_visible(state, query.now_ms)) reply.next = page_end;
     return reply;
   }
@@ -228,28 +293,8 @@ class RedisType final : public DataType {
     if (context.resume_after) {
       writer.remove_key();
       editor.attach(*context.resume_after);
-    } else {
-      std::optional<std::string> result =
-          program.has(redis::Command::kScript)
-              ? run_with_scripts(program, mutation, key, context, writer, edit)
-              : program.run(key.state, &writer, {hlc.ms(), mutation.is_resp3, context.seed});
-      if (program.may_expand())
-        edit.expanded_bytes +=
-            key.state.bytes() + (result ? result->size() : redis::kMaxKeyReplyBytes);
-      // The changes are discarded after an error, and before a purge or another run. A run that
-      // lacked members is repeated first, since its request for a purge rests on incomplete data.
-      edit.needs_purge = writer.needs_purge() && !edit.next_run;
-      if (edit.next_run || edit.error || edit.needs_purge) return edit;
-      // Only scripts, transactions and SPOP can change too much for one dot. The client's node has
-      // split other commands by size, and a step of DEL is limited to a page.
-      const bool may_exceed_dot = program.has(redis::Command::kScript) ||
-                                  program.is_transaction() ||
-                                  key.selection.scan == MemberScan::kSample;
-      if (!result || (may_exceed_dot && exceeds_dot_size(editor))) {
-        edit.error = redis::too_large_error();
-        return edit;
-      }
-      edit.result = *std::move(result);
+    } else if (!run_commands(program, mutation, key, context, writer, edit)) {
+      return edit;
     }
     edit.highest_hlc = writer.hlc();
     if (key.has_more() && writer.has_removed_key() && !has_tombstone) {
@@ -266,6 +311,26 @@ class RedisType final : public DataType {
     KeyEditor editor(state);
     for (auto& [subkey, entry] : entries) editor.put(subkey, std::move(entry));
     return to_edit(editor);
+  }
+
+  bool is_visible_change(const KeyState& state, const Edit& edit, uint64_t now_ms) const override {
+    KeyState before = state, after = state;
+    for (const EntryChange& change : edit.changes) {
+      before.set(change.subkey, change.before);
+      after.set(change.subkey, change.after);
+    }
+    const KeyView old_key(before, now_ms), new_key(after, now_ms);
+    const auto changes_member = [&](const EntryChange& change) {
+      if (redis::is_header(change.subkey) || redis::type_of(change.subkey) != new_key.type() ||
+          change.is_local)
+        return false;
+      const std::optional<redis::Value> old_value = old_key.member(member_of(change.subkey)),
+                                        new_value = new_key.member(member_of(change.subkey));
+      return old_value && new_value ? old_value->text() != new_value->text()
+                                    : old_value || new_value;
+    };
+    return visible_header(old_key) != visible_header(new_key) ||
+           std::ranges::any_of(edit.changes, changes_member);
   }
 
   // ---- garbage collection

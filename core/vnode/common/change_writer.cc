@@ -63,11 +63,21 @@ void ChangeWriter::store(const KeyTask& task, const types::DataType& type,
           Change{task.bucket, task.hash, task.key, change.subkey, entry});
     }
   }
+  if (!vnode.observers.empty()) notify_observers(task, type, edit);
   // A key with a summary is queued as a whole, under the name of its summary entry.
   if (edit.old_due_time != edit.new_due_time) {
     move_gc_queue_row(entry_name(task.bucket, task.key, crdt::kSummarySubkey), edit.old_due_time,
                       edit.new_due_time);
   }
+}
+
+// A wake-up need not wait for the commit: it shows no data, and the pop follows this edit.
+void ChangeWriter::notify_observers(const KeyTask& task, const types::DataType& type,
+                                    const types::Edit& edit) {
+  if (vnode.observers.is_watched(task.hash) &&
+      type.is_visible_change(task.load.state, edit, vnode.time.last().ms()))
+    vnode.observers.end_watch(task.hash);
+  vnode.observers.wake(task.hash, edit.added_queue, edit.added_elements, turn.outbox);
 }
 
 void ChangeWriter::store_result(const KeyedResult& result) {
@@ -92,7 +102,10 @@ void ChangeWriter::write_entry(const KeyTask& task, const types::DataType& type,
   move_gc_queue_row(name,
                     change.before ? type.due_time(change.subkey, *change.before) : std::nullopt,
                     type.due_time(change.subkey, *entry));
-  index_unstripped(name, change.before.get(), *entry);
+  // A row of the score index is stripped with its member.
+  if (!crdt::is_derived(change.subkey)) index_unstripped(name, change.before.get(), *entry);
+  if (crdt::is_ordered_row(change.subkey))
+    turn.cache.windows().update({task.hash, task.bucket, task.key}, change.subkey, entry);
   VORDB_ASSERT(entry->highest_hlc() <= vnode.time.last(),
                "the HLC must not be behind any stored timestamp");
   VORDB_ASSERT(!vnode.is_erased(), "an erased replica must not be written to (C22)");

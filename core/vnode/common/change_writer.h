@@ -56,6 +56,8 @@ class ChangeWriter : Component {
  private:
   void write_entry(const KeyTask& task, const types::DataType& type,
                    const types::EntryChange& change, const SharedEntry& entry);
+  // Ends the key's watch if the edit is visible, and wakes a waiter for each added element.
+  void notify_observers(const KeyTask& task, const types::DataType& type, const types::Edit& edit);
   // Reschedules an entry in the garbage collection queue, so that it has a row at or before the
   // time `after`. A time of nullopt means "not queued".
   void move_gc_queue_row(const std::string& name, std::optional<Hlc> before,

@@ -93,15 +93,16 @@ types::LoadedKey EntryLoader::loaded_key(const EntryLoad& load, KeyState& state)
           .page_end = load.page_end,
           .last_subkey = load.last_subkey,
           .member_bytes = load.bytes,
-          .is_too_large = load.is_too_large};
+          .is_too_large = load.is_too_large,
+          .ranges = load.range_load()};
 }
 
-// The header is always reusable. Members, which sort last, are kept only for the same selection.
+// The header is always reusable. Members, which sort last, are kept only if the same are named.
 void EntryLoader::reuse(const EntryLoad& previous, KeyState&& entries) {
   if (!previous.has_header || previous.is_too_large) return;
-  const bool has_members = previous.selection.scan == MemberScan::kNone &&
-                           load_.selection.scan == MemberScan::kNone &&
-                           previous.selection.members == load_.selection.members;
+  const bool has_members =
+      previous.selection.scan == MemberScan::kNone && load_.selection.scan == MemberScan::kNone &&
+      !load_.selection.members.empty() && previous.selection.members == load_.selection.members;
   target_.state = std::move(entries);
   if (!has_members) target_.state.drop_members();
   load_.has_header = true;
@@ -150,6 +151,14 @@ void EntryLoader::cache_state(bool has_all_members) {
   const auto state = std::make_shared<KeyState>(target_.state);
   state->has_all_members = has_all_members;
   turn.cache.put(target_.hash, target_.bucket, target_.key, state);
+}
+
+// The members of a queue are dropped from the cache during a backlog. They can return once it is
+// empty.
+bool EntryLoader::is_cached_without_members() {
+  const KeyState* cached = load_.selection.has_ranges ? find_cached() : nullptr;
+  return cached && !cached->has_all_members &&
+         !vnode.uncommitted.has_entries_of(target_.bucket, target_.key);
 }
 
 // ---- stages
@@ -235,7 +244,9 @@ void EntryLoader::begin_members() {
   load_.stage = EntryLoad::Stage::kMembers;
   if (load_.selection.is_header_only() && !load_.is_header_current) return;
   types::MemberPlan plan = plan_members(load_.selection);
-  if (load_.is_header_current) cache_state(plan.covers_all_members && plan.fetches.empty());
+  const bool has_no_members = plan.covers_all_members && plan.fetches.empty();
+  if (load_.is_header_current || (has_no_members && is_cached_without_members()))
+    cache_state(/*has_all_members=*/has_no_members);
   if (plan.exceeds_limit) load_.page_end = load_.selection.begin;
   load_.may_cache_members = plan.covers_all_members && !load_.bypasses_cache &&
                             !plan.fetches.empty() &&
@@ -260,6 +271,7 @@ types::MemberPlan EntryLoader::plan_members(const Selection& selection) {
 
 bool EntryLoader::try_fetch_from_memory() {
   const Fetch& fetch = load_.fetches.back();
+  if (fetch.is_ordered) return try_fetch_rows_from_memory();
   const bool is_point = fetch.end.empty();
   const SharedEntry* newest =
       is_point && !is_read()
@@ -315,6 +327,12 @@ ReadRequest EntryLoader::next_read() {
   }
   request.limit_records = record_limit();
   request.limit_bytes = std::min(load_.page_bytes, load_.max_bytes);
+  request.is_reverse = fetch.is_reverse;
+  if (reads_ahead()) {
+    request.limit_records = uint32_t(
+        std::min<uint64_t>(RowWindows::kReadAheadRows, turn.env.knobs.vnode.max_step_entries));
+    request.limit_bytes = RowWindows::kReadAheadBytes;
+  }
   return request;
 }
 
@@ -332,7 +350,13 @@ void EntryLoader::consume(const ReadResult& result) {
       load_.bytes += record.key.size() + record.value.size();
   }
   const bool is_truncated = result.more && !load_.fetches.back().end.empty() && !entries.empty();
-  if (load_.status.ok()) add_entries(std::move(entries), is_truncated);
+  if (load_.status.ok() && load_.fetches.back().is_ordered) {
+    RowWindows::Window part = merge_uncommitted_rows(std::move(entries), is_truncated);
+    if (reads_ahead()) turn.cache.windows().put(key_name(), part.range, part.rows);
+    add_rows(std::move(part));
+  } else if (load_.status.ok()) {
+    add_entries(std::move(entries), is_truncated);
+  }
   load_.is_too_large = load_.bytes > load_.max_bytes;
   if (!load_.status.ok() || load_.is_too_large) load_.stage = EntryLoad::Stage::kDone;
 }
@@ -380,6 +404,78 @@ void EntryLoader::continue_range(uint64_t members, const std::string& last_subke
     }
   }
   if (fetch.begin < fetch.end) load_.fetches.push_back(std::move(fetch));
+}
+
+// ---- ordered rows
+
+bool EntryLoader::try_fetch_rows_from_memory() {
+  Fetch& fetch = load_.fetches.back();
+  const KeyState* cached = find_cached();
+  const bool is_cached = cached && cached->has_all_members;
+  const RowWindows::Window* window =
+      is_cached || is_read()
+          ? nullptr
+          : turn.cache.windows().find(key_name(), fetch.begin, fetch.end, fetch.is_reverse);
+  if (!is_cached && !window) return false;
+  if (is_cached && !is_read()) {
+    load_.uncommitted_entries =
+        vnode.uncommitted.entries_in(target_.bucket, target_.key, fetch.begin, fetch.end);
+  }
+  const std::span<const KeyEntry> rows =
+      is_cached ? entries_between(cached->entries, fetch.begin, fetch.end)
+                : entries_between(window->rows, fetch.begin, fetch.end);
+  const size_t count = std::min<size_t>(rows.size(), fetch.limit);
+  RowWindows::Window part = merge_uncommitted_rows(
+      fetch.is_reverse ? std::vector(rows.rbegin(), rows.rbegin() + ptrdiff_t(count))
+                       : std::vector(rows.begin(), rows.begin() + ptrdiff_t(count)),
+      /*is_truncated=*/count < rows.size());
+  if (window) {
+    part.range.begin = std::max(part.range.begin, window->range.begin);
+    part.range.end = std::min(part.range.end, window->range.end);
+  }
+  add_rows(std::move(part));
+  return true;
+}
+
+bool EntryLoader::reads_ahead() const {
+  const Fetch& fetch = load_.fetches.back();
+  return fetch.is_ordered && !is_read() && !fetch.is_skipping &&
+         fetch.limit < RowWindows::kReadAheadRows;
+}
+
+RowWindows::Window EntryLoader::merge_uncommitted_rows(std::vector<KeyEntry>&& stored,
+                                                       bool is_truncated) {
+  const Fetch& fetch = load_.fetches.back();
+  RowWindows::Window part{{fetch.begin, fetch.end}, std::exchange(load_.uncommitted_entries, {})};
+  if (is_truncated && fetch.is_reverse) part.range.begin = stored.back().subkey;
+  if (is_truncated && !fetch.is_reverse) part.range.end = stored.back().subkey + '\0';
+  if (fetch.is_reverse) std::ranges::reverse(stored);
+  add_sorted(part.rows, std::move(stored));
+  std::erase_if(part.rows, [&](const KeyEntry& row) {
+    return row.entry->live.empty() || !part.range.contains(row.subkey);
+  });
+  return part;
+}
+
+void EntryLoader::add_rows(RowWindows::Window&& part) {
+  Fetch& fetch = load_.fetches.back();
+  std::vector<SubkeyRange>& complete = target_.state.complete_ranges;
+  // A fetch that passes many removed rows takes any number of reads, but adds only one range.
+  const bool is_continued = fetch.is_skipping;
+  fetch.is_skipping = part.rows.empty() && load_.has_read_disk;
+  fetch.limit -= std::min<uint64_t>(fetch.limit, part.rows.size());
+  if (fetch.is_reverse) {
+    fetch.end = part.range.begin;
+    if (is_continued) part.range.end = std::move(complete.back().end);
+  } else {
+    fetch.begin = part.range.end;
+    if (is_continued) part.range.begin = std::move(complete.back().begin);
+  }
+  if (is_continued) complete.pop_back();
+  complete.push_back(std::move(part.range));
+  const bool ends_page = !part.rows.empty() && load_.bytes >= load_.page_bytes;
+  add_sorted(target_.state.entries, std::move(part.rows));
+  if (fetch.limit == 0 || fetch.begin >= fetch.end || ends_page) load_.fetches.pop_back();
 }
 
 }  // namespace vordb::vnode

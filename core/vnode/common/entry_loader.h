@@ -15,6 +15,7 @@
 
 #include "core/vnode/common/component.h"
 #include "core/vnode/state/entry_load.h"
+#include "core/vnode/state/row_windows.h"
 
 namespace vordb::vnode {
 
@@ -55,6 +56,7 @@ class EntryLoader : Component {
   // Returns the cached entries, or null if there are none that this load may use.
   const KeyState* find_cached();
   void cache_state(bool has_all_members);
+  bool is_cached_without_members();
 
   // Moves to the next EntryLoad::Stage and plans its fetches.
   void advance();
@@ -71,6 +73,17 @@ class EntryLoader : Component {
   // Plans the rest of a range after a read that found `members` members. `last_subkey` is empty if
   // the read reached the end of the range.
   void continue_range(uint64_t members, const std::string& last_subkey);
+
+  // ---- ordered rows. Each call covers a part of the fetch, from the end at which it starts.
+  bool try_fetch_rows_from_memory();
+  // Whether the next read gets more rows than the fetch needs, to fill a window (RowWindows).
+  bool reads_ahead() const;
+  // Returns the part of the fetch that a read has covered, and its live rows in ascending order.
+  // `stored` is in the order of the fetch. `is_truncated` means that its range has more.
+  RowWindows::Window merge_uncommitted_rows(std::vector<KeyEntry>&& stored, bool is_truncated);
+  // Adds that part to the state, and shortens or ends the fetch.
+  void add_rows(RowWindows::Window&& part);
+  RowWindows::KeyName key_name() const { return {target_.hash, target_.bucket, target_.key}; }
 
   const types::DataType& type_;
   const Target target_;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/container/btree_map.h"
+#include "core/api/key_interest.h"
 #include "core/api/messages.h"
 #include "core/base/box.h"
 #include "core/storage/causal_token.h"
@@ -30,11 +31,13 @@ struct ReadTask {
   // of the read, the result may be older or newer than the durable state and must not be cached.
   uint64_t commit_count_at_start = 0;
   crdt::VersionVector base;  // the gap-free prefix of the durable vnode clock
+  KeyInterest interest;
   EntryLoad load;
   KeyState state;
   // Concurrent reads of the whole key that wait for this result.
   std::vector<KeyRead> coalesced_reads;
-  VORDB_FIELDS(ReadTask, read, token, commit_count_at_start, base, load, state, coalesced_reads)
+  VORDB_FIELDS(ReadTask, read, token, commit_count_at_start, base, interest, load, state,
+               coalesced_reads)
 };
 
 // A client's request to list keys.

@@ -52,11 +52,13 @@ void Reader::read(ReadTask&& task, Input input) {
     if (!try_admit(request, input.may_wait)) return;
     // 2. Use the cache, or join a read of the same key that is in progress.
     plan(task);
+    if (!try_register_interest(task)) return;
     if (request.is_whole_key() && try_serve_from_memory(task, input)) return;
   }
 
   // 3. Load the entries, and cache them if possible.
-  if (!load(task, input.read_result)) return;
+  std::optional<ClientReply> result;
+  if (!load(task, input.read_result, result)) return;
   const auto state = std::make_shared<KeyState>(std::move(task.state));
   const bool has_uncommitted =
       task.load.has_read_disk && vnode.uncommitted.has_entries_of(request.bucket, request.key);
@@ -67,7 +69,7 @@ void Reader::read(ReadTask&& task, Input input) {
 
   // 4. Reply with an error, with the size that a retry must allow for, or with the result.
   const bool has_failed = try_send_failure(task);
-  if (!has_failed) send_reply(task, state, may_be_newer);
+  if (!has_failed) send_reply(task, state, may_be_newer, std::move(result));
 
   // 5. Serve the reads that have joined. They read the key again unless the result is current.
   const bool is_current = !has_failed && !may_be_newer && task.load.page_end.empty();
@@ -130,8 +132,9 @@ const types::DataType& Reader::type_for(const KeyRead& read) const {
 
 void Reader::plan(ReadTask& task) {
   KeyRead& read = task.read;
-  EntryLoad& load = task.load =
-      EntryLoader::make_load(type_for(read).plan_read(types::ReadQuery::of(read), turn.env.random));
+  types::LoadPlan plan = type_for(read).plan_read(types::ReadQuery::of(read), turn.env.random);
+  task.interest = plan.interest;
+  EntryLoad& load = task.load = EntryLoader::make_load(std::move(plan));
   if (!read.program.empty()) read.limit = load.selection.member_count();
   // A page must fit in a response even after it is merged with those of other replicas.
   load.page_bytes = std::min(load.page_bytes, turn.options.max_reply_bytes / 4);
@@ -146,6 +149,26 @@ void Reader::plan(ReadTask& task) {
   // dots that the read did not see, the coordinator would treat them as removed.
   task.base = durable_version_vector();
   task.token = vnode.durable.token(vnode.id);
+}
+
+// Later changes of the key reach the watch or the waiter. The reply must show all earlier ones.
+bool Reader::try_register_interest(ReadTask& task) {
+  KeyRead& read = task.read;
+  const KeyInterest::Kind kind = task.interest.kind;
+  if (kind == KeyInterest::Kind::kNone || read.watch_id) return true;
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  read.watch_id = 0;
+  if (kind == KeyInterest::Kind::kWatch) {
+    read.watch_id = vnode.observers.begin_watch(read.key_hash, vnode.roles.home.epoch,
+                                                new_session_id(), now_us);
+  } else if (kind == KeyInterest::Kind::kWait) {
+    vnode.observers.add_waiter(read, task.interest, now_us);
+  } else {
+    vnode.observers.remove_waiter(read.key_hash, task.interest);
+  }
+  if (!vnode.uncommitted.has_entries_of(read.bucket, read.key)) return true;
+  vnode.uncommitted.newest_group()->deferred_reads.push_back(std::move(read));
+  return false;
 }
 
 bool Reader::try_serve_from_memory(ReadTask& task, Input& input) {
@@ -186,21 +209,42 @@ std::optional<CachedKey> Reader::find_cached(const CachedRead& read) {
 
 // ---- loading
 
-bool Reader::load(ReadTask& task, ReadResult* read_result) {
+bool Reader::load(ReadTask& task, ReadResult* read_result, std::optional<ClientReply>& result) {
   const KeyRead& read = task.read;
+  EntryLoad& load = task.load;
   EntryLoader loader(
       *this, type_for(read),
-      {read.bucket, read.key_hash, read.key, task.load, task.state, task.commit_count_at_start});
-  while (read_result || loader.needs_read()) {
-    // Takes `read_result` and clears it, or else issues the read. If that has to wait for the
-    // disk, the task is parked and resumes here with the result.
-    const std::optional<ReadResult> result =
-        next_result(state_.reads_, task, read_result, [&] { return loader.next_read(); });
-    if (!result) return false;
-    loader.consume(*result);
-  }
-  if (task.load.snapshot != 0) turn.env.disk.close_snapshot(task.load.snapshot);
+      {read.bucket, read.key_hash, read.key, load, task.state, task.commit_count_at_start});
+  do {
+    while (read_result || loader.needs_read()) {
+      // Takes `read_result` and clears it, or else issues the read. If that has to wait for the
+      // disk, the task is parked and resumes here with the result.
+      const std::optional<ReadResult> page =
+          next_result(state_.reads_, task, read_result, [&] { return loader.next_read(); });
+      if (!page) return false;
+      loader.consume(*page);
+    }
+    if (!load.selection.has_ranges || !load.status.ok()) break;
+    std::vector<types::Fetch> missing;
+    result = run_program(task, task.state, &missing);
+    if (!missing.empty()) load.extend(std::move(missing));
+  } while (!load.is_done());
+  if (load.snapshot != 0) turn.env.disk.close_snapshot(load.snapshot);
   return true;
+}
+
+ClientReply Reader::run_program(const ReadTask& task, const KeyState& state,
+                                std::vector<types::Fetch>* missing_ranges) const {
+  const EntryLoad& load = task.load;
+  types::ReadQuery query = types::ReadQuery::of(task.read);
+  query.now_ms = vnode.time.last().ms();
+  query.seed = load.seed;
+  query.has_more = !load.page_end.empty();
+  query.page_end = load.page_end;
+  query.is_too_large = load.is_too_large;
+  query.ranges = load.range_load();
+  query.missing_ranges = missing_ranges;
+  return type_for(task.read).read(query, state);
 }
 
 // ---- replies
@@ -226,7 +270,7 @@ bool Reader::try_send_failure(const ReadTask& task) {
 }
 
 void Reader::send_reply(ReadTask& task, const std::shared_ptr<const KeyState>& state,
-                        bool may_be_newer) {
+                        bool may_be_newer, std::optional<ClientReply> result) {
   KeyRead& read = task.read;
   const EntryLoad& load = task.load;
   KeyReadReply reply{
@@ -239,17 +283,15 @@ void Reader::send_reply(ReadTask& task, const std::shared_ptr<const KeyState>& s
   } else if (has_uncommitted_renewal(vnode, read.bucket, read.key, *state, expiry_now_ms)) {
     return vnode.uncommitted.newest_group()->deferred_reads.push_back(std::move(read));
   } else {
-    types::ReadQuery query = types::ReadQuery::of(read);
-    query.now_ms = reply.now_ms;
-    query.seed = load.seed;
-    query.has_more = reply.more;
-    query.page_end = load.page_end;
-    query.is_too_large = load.is_too_large;
-    ClientReply result = type_for(read).read(query, *state);
-    if (result.kind == ClientReply::Kind::kError)
-      return reply_to(read, KeyReadReply{read.op, std::move(result.error)});
-    reply.result = std::move(result.value);
-    reply.next = result.next.value_or("");
+    if (!result) result = run_program(task, *state, /*missing_ranges=*/nullptr);
+    if (result->kind == ClientReply::Kind::kError)
+      return reply_to(read, KeyReadReply{read.op, std::move(result->error)});
+    // The waiter that leaves may have been woken for an element that it has not taken.
+    if (task.interest.kind == KeyInterest::Kind::kStopWaiting &&
+        type_for(read).is_visible(*state, reply.now_ms))
+      vnode.observers.wake(read.key_hash, task.interest.queue, /*count=*/1, turn.outbox);
+    reply.result = std::move(result->value);
+    reply.next = result->next.value_or("");
     reply.missing_owners = std::move(read.missing_owners);
   }
   // A page is shortened to fit instead, which needs at least two members. Two entries may be just

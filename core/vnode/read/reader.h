@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "core/api/cached_read.h"
 #include "core/vnode/common/component.h"
@@ -57,15 +58,23 @@ class Reader : Component {
   bool try_admit(KeyRead& read, bool may_wait);
   const types::DataType& type_for(const KeyRead& read) const;
   void plan(ReadTask& task);
+  // Registers the read's KeyInterest, once. Returns false if the read must then wait for a commit.
+  bool try_register_interest(ReadTask& task);
   // Returns whether a read of a whole key needs no disk read of its own.
   bool try_serve_from_memory(ReadTask& task, Input& input);
-  // Returns false if it has parked the task.
-  bool load(ReadTask& task, ReadResult* read_result);
+  // Returns false if it has parked the task. A program on ordered rows runs as a part of its load,
+  // and sets `result`.
+  bool load(ReadTask& task, ReadResult* read_result, std::optional<ClientReply>& result);
+  // Runs the program of the read. `missing_ranges` is as in types::ReadQuery.
+  ClientReply run_program(const ReadTask& task, const KeyState& state,
+                          std::vector<types::Fetch>* missing_ranges) const;
   // Returns false if the load has succeeded.
   bool try_send_failure(const ReadTask& task);
 
   // `may_be_newer` means that `state` may include commits that followed ReadTask::token.
-  void send_reply(ReadTask& task, const std::shared_ptr<const KeyState>& state, bool may_be_newer);
+  // `result` is that of the program, if it has already run.
+  void send_reply(ReadTask& task, const std::shared_ptr<const KeyState>& state, bool may_be_newer,
+                  std::optional<ClientReply> result = std::nullopt);
   void send_required_size(const KeyRead& read, uint64_t bytes);
   // Returns, per replica, the counter up to which all its mutations are durable here. Coordinators
   // need this to merge the replies of several replicas, so it is empty if there are no others.

@@ -59,7 +59,7 @@ void count_entries(const types::DataType& type, std::span<const KeyEntry> entrie
                    KeyState& state) {
   types::DataType::Replacements added;
   for (const KeyEntry& e : entries) {
-    if (e.subkey != crdt::kSummarySubkey) added.emplace_back(e.subkey, *e.entry);
+    if (!crdt::is_derived(e.subkey)) added.emplace_back(e.subkey, *e.entry);
   }
   if (added.empty()) return;
   const std::string_view last = types::member_of(added.back().first);
@@ -72,8 +72,9 @@ void count_entries(const types::DataType& type, std::span<const KeyEntry> entrie
                       state.entries.end());
 }
 
+// Only the first dot of a summary follows from the entries. A second one holds hints for scans.
 bool is_same_summary(const SharedEntry& a, const SharedEntry& b) {
-  return a && b ? a->live == b->live : a == b;
+  return a && b && !a->live.empty() && !b->live.empty() ? a->live[0] == b->live[0] : a == b;
 }
 
 // `state` has the first entries of a key, and all of them if `has_end` is set.
@@ -245,7 +246,8 @@ void Scrubber::read_range(ScrubTask task, ReadResult* read_result) {
 }
 
 // Adds the records of one key, except those that each owner garbage-collects independently. The
-// summary of a key is not replicated, and is checked against the local entries instead.
+// summary of a key is not replicated, and is checked against the local entries instead. Neither is
+// the score index, but owners with equal members must have equal rows, so these are compared.
 absl::Status Scrubber::add_key(std::span<const Record> records, const ScrubTask& task,
                                RangeCopy& copy) {
   const bool has_begin =
@@ -261,7 +263,7 @@ absl::Status Scrubber::add_key(std::span<const Record> records, const ScrubTask&
       return status;
     crdt::EntryKind kind;
     if (!parse_entry_name(raw, &name) ||
-        (name.subkey != crdt::kSummarySubkey && !crdt::parse_kind(name.subkey, &kind)))
+        (name.subkey != crdt::kSummarySubkey && !crdt::parse_stored_kind(name.subkey, &kind)))
       return absl::DataLossError("corrupt entry record: invalid key");
     bucket = turn.configuration.bucket(name.bucket);
     if (!bucket) return absl::OkStatus();
@@ -382,7 +384,8 @@ void Scrubber::resolve(const Difference& difference) {
   ScrubState::Run& run = *state_.run_;
   EntryName name;
   crdt::EntryKind kind;
-  if (!parse_entry_name(difference.name, &name) || !crdt::parse_kind(name.subkey, &kind)) return;
+  if (!parse_entry_name(difference.name, &name) || !crdt::parse_stored_kind(name.subkey, &kind))
+    return;
   const auto trusted = std::find(run.owners.begin(), run.owners.end(), run.trusted_node);
   const std::optional<size_t> source =
       run.trusted_node != 0 ? size_t(trusted - run.owners.begin()) : difference.find_majority();
@@ -420,7 +423,7 @@ TaskStatus Scrubber::repair(KeyTask& task) {
   const RepairTask& repair = std::get<RepairTask>(task.action);
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   crdt::EntryKind kind;
-  crdt::parse_kind(repair.subkey, &kind);
+  crdt::parse_stored_kind(repair.subkey, &kind);
   // An update that has arrived since the comparison may supersede the other owners' copy.
   const uint64_t name = entry_name_hash(entry_name(task.bucket, task.key, repair.subkey));
   if (vnode.watched_entries.erase(name) == 0 || !can_scrub() || !bucket ||
@@ -491,13 +494,17 @@ void Scrubber::store_summary(KeyTask& task) {
                     after = recount.state.share(crdt::kSummarySubkey);
   types::Edit edit;
   edit.new_due_time = types::data_type(*bucket).key_due_time(recount.state);
-  if (!is_same_summary(before, after)) {
+  const bool was_wrong = !is_same_summary(before, after);
+  // The hints are dropped too, because they may skip a row that a repair has restored.
+  if (was_wrong || (before && before->live.size() > 1)) {
     edit.changes.push_back({std::string(crdt::kSummarySubkey), before, after});
     edit.changes.back().is_local = true;
     for (const KeyEntry& e : recount.state.entries) {
       if (e.subkey != crdt::kSummarySubkey)
         edit.changes.push_back({e.subkey, e.entry, std::make_shared<const crdt::Entry>(*e.entry)});
     }
+  }
+  if (was_wrong) {
     ++turn.metrics.scrub.differences;
     ++turn.metrics.scrub.repairs;
     if (std::none_of(state_.findings_.begin(), state_.findings_.end(), [&](const ScrubFinding& f) {

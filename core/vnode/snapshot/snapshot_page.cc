@@ -119,12 +119,12 @@ void SnapshotPage::begin_causal_delta(const ReadResult& index_rows) {
     const std::string_view row = std::string_view(record.key).substr(kTablePrefixBytes);
     if (row.size() > kDotNameBytes) touched.insert(row.substr(0, row.size() - kDotNameBytes));
   }
-  // The summary of a Redis key is never replicated. If the index read was truncated, any entry may
+  // Derived entries are never replicated. If the index read was truncated, any entry may
   // have been touched.
   std::vector<std::string> subkeys;
   for (size_t i = next_; i < rows_.size() && rows_[i].name.starts_with(key); ++i) {
     const std::string_view subkey = std::string_view(rows_[i].name).substr(key.size());
-    if (subkey == crdt::kSummarySubkey || sent_entries_.contains(rows_[i].name)) continue;
+    if (crdt::is_derived(subkey) || sent_entries_.contains(rows_[i].name)) continue;
     if (index_rows.more || touched.contains(entry_dots_prefix(first.bucket, first.key, subkey)))
       subkeys.emplace_back(subkey);
   }
@@ -157,7 +157,7 @@ void SnapshotPage::end_key() {
   for (; next_ < rows_.size() && rows_[next_].name.starts_with(key); ++next_) {
     Row& row = rows_[next_];
     const std::string_view subkey = std::string_view(row.name).substr(key.size());
-    if (subkey == crdt::kSummarySubkey || sent_entries_.contains(row.name)) continue;
+    if (crdt::is_derived(subkey) || sent_entries_.contains(row.name)) continue;
     bytes_ += row.bytes;
     ++records_;
     rest.entries.push_back(KeyEntry{std::string(subkey), std::move(row.entry)});

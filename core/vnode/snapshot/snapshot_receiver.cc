@@ -234,6 +234,7 @@ bool SnapshotReceiver::track_summarized_record(SnapshotScanTask& task, const Rec
   const Bucket* bucket = turn.configuration.bucket(name.bucket);
   if (!bucket || !types::data_type(*bucket).layout().has_summary) return true;
   const bool is_header = !crdt::is_member(name.subkey);
+  if (!is_header && crdt::is_derived(name.subkey)) return false;  // it changes with its member
   if (!task.member_records.empty() || !task.header_records.empty()) {
     const EntryName last = entry_name_of(task.member_records.empty() ? task.header_records.back()
                                                                      : task.member_records.front());

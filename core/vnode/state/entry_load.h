@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -34,6 +35,7 @@ struct EntryLoad {
   // The uncommitted writes in the range that is being read. Empty entries are removals.
   std::vector<KeyEntry> uncommitted_entries;
   uint64_t skipped_entries = 0;
+  uint32_t extensions = 0;  // types::RangeLoad::extensions
   bool has_read_disk = false;
   bool has_header = false;         // the whole header is loaded
   bool is_header_current = false;  // it equals the durable state, so it may be cached
@@ -47,10 +49,18 @@ struct EntryLoad {
   std::string last_subkey;  // the last subkey read, if the page was truncated
 
   bool is_done() const { return stage == Stage::kDone; }
+  types::RangeLoad range_load() const { return {extensions, /*is_page_full=*/bytes >= page_bytes}; }
+  // Continues a finished load with fetches of ordered rows.
+  void extend(std::vector<types::Fetch>&& ranges) {
+    fetches = std::move(ranges);
+    ++extensions;
+    may_cache_members = false;
+    stage = Stage::kMembers;
+  }
   VORDB_FIELDS(EntryLoad, selection, needs_header, bypasses_cache, seed, page_bytes, max_bytes,
-               stage, fetches, snapshot, uncommitted_entries, skipped_entries, has_read_disk,
-               has_header, is_header_current, may_cache_members, status, bytes, is_too_large,
-               page_end, last_subkey)
+               stage, fetches, snapshot, uncommitted_entries, skipped_entries, extensions,
+               has_read_disk, has_header, is_header_current, may_cache_members, status, bytes,
+               is_too_large, page_end, last_subkey)
 };
 
 }  // namespace vordb::vnode

@@ -210,6 +210,7 @@ bool KeyCache::update(uint64_t hash, BucketId bucket, std::string_view key, std:
 }
 
 void KeyCache::clear() {
+  windows_.clear();
   for (size_t index = 0; index < slot_count_; ++index) {
     if (slot(index).bytes > 0) erase(slot(index).hash);
   }

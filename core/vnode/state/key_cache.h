@@ -26,13 +26,15 @@
 #include "core/base/fingerprint.h"
 #include "core/base/ids.h"
 #include "core/crdt/key_state.h"
+#include "core/vnode/state/row_windows.h"
 
 namespace vordb {
 
 class KeyCache {
  public:
-  // Uses at most about `capacity_bytes`. 0 disables the cache.
-  explicit KeyCache(uint64_t capacity_bytes) : capacity_bytes_(capacity_bytes) {}
+  // Uses at most about `capacity_bytes`, and an eighth more for windows(). 0 disables the cache.
+  explicit KeyCache(uint64_t capacity_bytes)
+      : capacity_bytes_(capacity_bytes), windows_(capacity_bytes / 8) {}
 
   // Returns the key's cached entries, or null on a miss. `hash` is ring_hash(bucket, key).
   std::shared_ptr<const KeyState> find(uint64_t hash, BucketId bucket, std::string_view key);
@@ -60,7 +62,9 @@ class KeyCache {
               const SharedEntry& entry);
 
   void erase(uint64_t hash);
-  void clear();
+  void clear();  // the windows too
+
+  RowWindows& windows() { return windows_; }
 
   // Checkpoints (core/shard/shard.h) omit the index. After drop_index(), the cache cannot be used
   // until rebuild_index() is called.
@@ -137,8 +141,9 @@ class KeyCache {
   std::deque<uint64_t> absent_keys_;  // the latest hashes that were cached as absent, oldest first
   Cow<Index> index_;
   UnpackBuffer unpack_buffer_;
+  RowWindows windows_;
   VORDB_FIELDS(KeyCache, capacity_bytes_, bytes_, hits_, misses_, clock_hand_, slot_count_, pages_,
-               free_slots_, absent_keys_, index_, unpack_buffer_)
+               free_slots_, absent_keys_, index_, unpack_buffer_, windows_)
 };
 
 }  // namespace vordb

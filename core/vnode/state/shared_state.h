@@ -27,6 +27,7 @@
 #include "core/vnode/state/durable_state.h"
 #include "core/vnode/state/hlc_upper_bound.h"
 #include "core/vnode/state/journaled_dots.h"
+#include "core/vnode/state/key_observers.h"
 #include "core/vnode/state/lifecycle.h"
 #include "core/vnode/state/task_table.h"
 #include "core/vnode/state/uncommitted_writes.h"
@@ -76,6 +77,7 @@ struct SharedState {
   // Work in progress.
   UncommittedWrites uncommitted;
   TaskTable tasks;
+  KeyObservers observers;
   bool needs_scrub = false;  // a peer's entry has differed from the local one without a cause (D24)
   // The entry_name_hash() of the entries that a scrub suspects. Any update of one removes it (D22).
   std::set<uint64_t> watched_entries;
@@ -162,7 +164,7 @@ struct SharedState {
   void check_invariants() const;
   VORDB_FIELDS(SharedState, id, self, roles, clock, status, time, unstripped_entries, log,
                journaled, lifecycle, durable, peers, offline_since, stable_time, uncommitted, tasks,
-               needs_scrub, watched_entries, disputed_keys)
+               observers, needs_scrub, watched_entries, disputed_keys)
 };
 
 }  // namespace vordb::vnode

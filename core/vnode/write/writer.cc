@@ -45,7 +45,9 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
   // 2. Load the entries that it depends on, and check that it can be applied to them.
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   if (task.load.is_deferred) input.read_result = nullptr;
-  if (!input.read_result) plan(task, bucket);
+  // A load that is not done has just been extended, and continues.
+  const bool is_extended = task.load.entries.extensions != 0 && !task.load.entries.is_done();
+  if (!input.read_result && !is_extended) plan(task, bucket);
   // Disk wait: the task resumes with the result of the read.
   if (KeyLoader(*this).load(task, input) == LoadProgress::kWaiting) return TaskStatus::kWaiting;
   // Stored result: this is a retry of a mutation that was already applied.
@@ -56,7 +58,8 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
   if (auto error = execution_error(task, bucket)) return reject(mutate, *std::move(error));
   const types::DataType& type = types::data_type(*bucket);
   // Budget wait: the shard has too much uncommitted data from commands such as APPEND.
-  if (task.load.is_deferred || must_wait_for_budget(mutate, *bucket)) return wait_for_budget(task);
+  if (task.load.is_deferred || (!is_extended && must_wait_for_budget(mutate, *bucket)))
+    return wait_for_budget(task);
   turn.background_limits.expansions.remove_waiter(
       std::exchange(mutate.waiting_since_us, UINT64_MAX));
   const types::LoadedKey key = KeyLoader::loaded_key(task);
@@ -89,21 +92,29 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
     return KeyLoader(*this).try_load_member(task, member, &pending_read);
   };
   const types::MemberLoader load_member = try_load_member;
-  types::Edit edit = type.apply(mutation, key,
-                                {.bucket = *bucket,
-                                 .stamp = stamp,
-                                 .resume_after = mutate.resume_after_subkey,
-                                 .has_earlier_edits = !mutate.dots.empty(),
-                                 .is_sole_owner = vnode.is_sole_owner(),
-                                 .seed = task.load.entries.seed,
-                                 .certain_expiry_time = certain_expiry_time(mutation),
-                                 .is_purged = mutate.is_purged,
-                                 .clock = &turn.env.clock,
-                                 .load_member = &load_member,
-                                 .script_cost = mutate.script ? mutate.script->cost : ScriptCost{},
-                                 .allows_blind_writes = vnode.allows_blind_writes(),
-                                 .is_disk_low = mutate.is_disk_low});
+  types::Edit edit =
+      type.apply(mutation, key,
+                 {.bucket = *bucket,
+                  .stamp = stamp,
+                  .resume_after = mutate.resume_after_subkey,
+                  .has_earlier_edits = !mutate.dots.empty(),
+                  .is_sole_owner = vnode.is_sole_owner(),
+                  .seed = task.load.entries.seed,
+                  .certain_expiry_time = certain_expiry_time(mutation),
+                  .is_purged = mutate.is_purged,
+                  .clock = &turn.env.clock,
+                  .load_member = &load_member,
+                  .script_cost = mutate.script ? mutate.script->cost : ScriptCost{},
+                  .allows_blind_writes = vnode.allows_blind_writes(),
+                  .is_disk_low = mutate.is_disk_low,
+                  .watch_id = vnode.observers.watch_id(task.hash, vnode.roles.home.epoch)});
   charge_budget(edit.expanded_bytes);
+  // Extension: the mutation has needed more ordered rows, and runs again with them.
+  if (!edit.missing_ranges.empty()) {
+    if (edit.next_run) mutate.script = std::move(edit.next_run);
+    task.load.entries.extend(std::move(edit.missing_ranges));
+    return write(task, {});
+  }
   if (edit.error || edit.next_run || edit.needs_purge) {
     KeyLoader::discard(task);  // the next task must not reuse entries with uncommitted changes
     if (edit.error) return reject(mutate, *std::move(edit.error));

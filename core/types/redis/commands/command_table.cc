@@ -21,12 +21,18 @@ constexpr uint16_t kWrite = Command::kWrites;
 constexpr uint16_t kAdd = Command::kWrites | Command::kAddsData;
 constexpr uint16_t kLogin = Command::kBeforeLogin | Command::kChangesSession;
 constexpr uint16_t kScript = Command::kScript | Command::kReads;
+constexpr uint16_t kPush = kAdd | Command::kPushes;
+constexpr uint16_t kPop = kRead | kWrite;
+constexpr uint16_t kBlockingPop = kPop | Command::kBlocks;
 constexpr uint16_t kSubscription = Command::kChangesSession | Command::kForSubscribers;
 constexpr Command::KeyPositions kNoKeys = {};
 constexpr Command::KeyPositions kOneKey = {1, 1, 1};
 constexpr Command::KeyPositions kTwoKeys = {1, 2, 1};
 constexpr Command::KeyPositions kAllKeys = {1, -1, 1};
 constexpr Command::KeyPositions kKeyPairs = {1, -1, 2};
+constexpr Command::KeyPositions kKeysAndTimeout = {1, -2, 1};
+constexpr Command::KeyPositions kCountFirst = {.count = 1};
+constexpr Command::KeyPositions kCountSecond = {.count = 2};
 
 // The columns are name, arity, flags, group, key positions, data to load, single-key function,
 // procedure, syntax and summary. A row with neither implementation only contains subcommands, which
@@ -141,7 +147,7 @@ constexpr Command kCommands[] = {
      "key [key ...]", "Returns the union of sets."},
     {"sdiff", -2, kRead, kSet, kAllKeys, kHeader, nullptr, procedure::combine_sets, "key [key ...]",
      "Returns the difference between the first set and the others."},
-    {"sintercard", -3, kRead, kSet, kNoKeys, kHeader, nullptr, procedure::sintercard,
+    {"sintercard", -3, kRead, kSet, kCountFirst, kHeader, nullptr, procedure::sintercard,
      "numkeys key [key ...] [LIMIT limit]", "Returns the size of the intersection of sets."},
     {"hset", -4, kAdd, kHash, kOneKey, kEachField, on_key::hset, procedure::in_chunks,
      "key field value [field value ...]", "Sets fields of a hash."},
@@ -175,6 +181,131 @@ constexpr Command kCommands[] = {
      "key field increment", "Adds to an integer field. Concurrent increments are all kept."},
     {"hincrbyfloat", 4, kRead | kAdd, kHash, kOneKey, kOneMember, on_key::hincrbyfloat, nullptr,
      "key field increment", "Adds to a floating-point field. Concurrent changes are not merged."},
+    {"lpush", -3, kPush, kList, kOneKey, kNewElements, on_key::push, procedure::in_chunks,
+     "key element [element ...]", "Prepends elements to a list."},
+    {"rpush", -3, kPush, kList, kOneKey, kNewElements, on_key::push, procedure::in_chunks,
+     "key element [element ...]", "Appends elements to a list."},
+    {"lpushx", -3, kPush, kList, kOneKey, kNewElements, on_key::push, procedure::in_chunks,
+     "key element [element ...]", "Like LPUSH, but only if the list exists."},
+    {"rpushx", -3, kPush, kList, kOneKey, kNewElements, on_key::push, procedure::in_chunks,
+     "key element [element ...]", "Like RPUSH, but only if the list exists."},
+    {"lpop", -2, kPop, kList, kOneKey, kRows, on_key::pop, procedure::walk_in_pages, "key [count]",
+     "Removes and returns the first elements of a list."},
+    {"rpop", -2, kPop, kList, kOneKey, kRows, on_key::pop, procedure::walk_in_pages, "key [count]",
+     "Removes and returns the last elements of a list."},
+    {"lmpop", -4, kPop, kList, kCountFirst, kRows, on_key::multi_pop, procedure::multi_pop,
+     "numkeys key [key ...] LEFT | RIGHT [COUNT count]",
+     "Pops from the first list that has elements."},
+    {"blpop", -3, kBlockingPop, kList, kKeysAndTimeout, kRows, on_key::multi_pop,
+     procedure::multi_pop, "key [key ...] timeout",
+     "Like LPOP on the first list that has elements. Waits if none has."},
+    {"brpop", -3, kBlockingPop, kList, kKeysAndTimeout, kRows, on_key::multi_pop,
+     procedure::multi_pop, "key [key ...] timeout",
+     "Like RPOP on the first list that has elements. Waits if none has."},
+    {"blmpop", -5, kBlockingPop, kList, kCountSecond, kRows, on_key::multi_pop,
+     procedure::multi_pop, "timeout numkeys key [key ...] LEFT | RIGHT [COUNT count]",
+     "Like LMPOP, but waits for elements."},
+    {"lmove", 5, kPop, kList, kTwoKeys, kRows, on_key::lmove, nullptr,
+     "key key LEFT | RIGHT LEFT | RIGHT",
+     "Moves an element between the ends of one list. Both keys must be equal."},
+    {"rpoplpush", 3, kPop, kList, kTwoKeys, kRows, on_key::lmove, nullptr, "key key",
+     "Same as LMOVE with RIGHT LEFT."},
+    {"blmove", 6, kBlockingPop, kList, kTwoKeys, kRows, on_key::multi_pop, procedure::multi_pop,
+     "key key LEFT | RIGHT LEFT | RIGHT timeout", "Like LMOVE, but waits for an element."},
+    {"brpoplpush", 4, kBlockingPop, kList, kTwoKeys, kRows, on_key::multi_pop, procedure::multi_pop,
+     "key key timeout", "Same as BLMOVE with RIGHT LEFT."},
+    {"llen", 2, kRead, kList, kOneKey, kHeader, on_key::size, nullptr, "key",
+     "Returns the length of a list."},
+    {"lindex", 3, kRead, kList, kOneKey, kRows, on_key::lindex, procedure::walk_in_pages,
+     "key index", "Returns an element. Visits those between it and the nearer end."},
+    {"lrange", 4, kRead, kList, kOneKey, kRows, on_key::lrange, procedure::walk_in_pages,
+     "key start stop", "Returns a range of elements."},
+    {"lpos", -3, kRead, kList, kOneKey, kRows, on_key::lpos, procedure::walk_in_pages,
+     "key element [RANK rank] [COUNT count] [MAXLEN length]",
+     "Returns the indexes of matching elements."},
+    {"lset", 4, kAdd, kList, kOneKey, kRows, on_key::lset, procedure::walk_in_pages,
+     "key index element", "Replaces an element."},
+    {"linsert", 5, kRead | kAdd, kList, kOneKey, kRows, on_key::linsert, procedure::walk_in_pages,
+     "key BEFORE | AFTER pivot element", "Inserts an element next to another one."},
+    {"lrem", 4, kWrite, kList, kOneKey, kRows, on_key::lrem, procedure::walk_in_pages,
+     "key count element", "Removes matching elements."},
+    {"ltrim", 4, kWrite, kList, kOneKey, kRows, on_key::ltrim, procedure::walk_in_pages,
+     "key start stop", "Removes the elements outside a range."},
+    {"zadd", -4, kPush, kSortedSet, kOneKey, kEachScored, on_key::zadd, procedure::in_chunks,
+     "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
+     "Adds members to a sorted set, or changes their scores. With INCR, it also requires `read`."},
+    {"zincrby", 4, kRead | kAdd, kSortedSet, kOneKey, kEachScored, on_key::zadd, nullptr,
+     "key increment member", "Adds to a score. Concurrent changes are not merged."},
+    {"zrem", -3, kWrite, kSortedSet, kOneKey, kEachMember, on_key::remove, procedure::in_chunks,
+     "key member [member ...]", "Removes members from a sorted set."},
+    {"zscore", 3, kRead, kSortedSet, kOneKey, kOneMember, on_key::zscore, nullptr, "key member",
+     "Returns the score of a member."},
+    {"zmscore", -3, kRead, kSortedSet, kOneKey, kEachMember, on_key::zscore, procedure::in_chunks,
+     "key member [member ...]", "Returns the scores of several members."},
+    {"zcard", 2, kRead, kSortedSet, kOneKey, kHeader, on_key::size, nullptr, "key",
+     "Returns the number of members in a sorted set."},
+    {"zcount", 4, kRead, kSortedSet, kOneKey, kRows, on_key::zcount, procedure::walk_in_pages,
+     "key min max", "Counts the members in a range of scores. Visits them."},
+    {"zlexcount", 4, kRead, kSortedSet, kOneKey, kRows, on_key::zcount, procedure::walk_in_pages,
+     "key min max", "Counts the members in a range of names. Visits them."},
+    {"zrank", 3, kRead, kSortedSet, kOneKey, kRank, on_key::zrank, procedure::walk_in_pages,
+     "key member", "Returns the index of a member. Visits those between it and the nearer end."},
+    {"zrevrank", 3, kRead, kSortedSet, kOneKey, kRank, on_key::zrank, procedure::walk_in_pages,
+     "key member", "Like ZRANK, from the highest score."},
+    {"zrange", -4, kRead, kSortedSet, kOneKey, kRows, on_key::zrange, procedure::walk_in_pages,
+     "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
+     "Returns a range of members."},
+    {"zrevrange", -4, kRead, kSortedSet, kOneKey, kRows, on_key::zrange, procedure::walk_in_pages,
+     "key start stop [WITHSCORES]", "Same as ZRANGE with REV."},
+    {"zrangebyscore", -4, kRead, kSortedSet, kOneKey, kRows, on_key::zrange,
+     procedure::walk_in_pages, "key min max [WITHSCORES] [LIMIT offset count]",
+     "Same as ZRANGE with BYSCORE."},
+    {"zrevrangebyscore", -4, kRead, kSortedSet, kOneKey, kRows, on_key::zrange,
+     procedure::walk_in_pages, "key max min [WITHSCORES] [LIMIT offset count]",
+     "Same as ZRANGE with BYSCORE and REV."},
+    {"zrangebylex", -4, kRead, kSortedSet, kOneKey, kRows, on_key::zrange, procedure::walk_in_pages,
+     "key min max [LIMIT offset count]", "Same as ZRANGE with BYLEX."},
+    {"zrevrangebylex", -4, kRead, kSortedSet, kOneKey, kRows, on_key::zrange,
+     procedure::walk_in_pages, "key max min [LIMIT offset count]",
+     "Same as ZRANGE with BYLEX and REV."},
+    {"zremrangebyrank", 4, kWrite, kSortedSet, kOneKey, kRows, on_key::zremrange,
+     procedure::walk_in_pages, "key start stop", "Removes the members in a range of indexes."},
+    {"zremrangebyscore", 4, kWrite, kSortedSet, kOneKey, kRows, on_key::zremrange,
+     procedure::walk_in_pages, "key min max", "Removes the members in a range of scores."},
+    {"zremrangebylex", 4, kWrite, kSortedSet, kOneKey, kRows, on_key::zremrange,
+     procedure::walk_in_pages, "key min max", "Removes the members in a range of names."},
+    {"zpopmin", -2, kPop, kSortedSet, kOneKey, kRows, on_key::zpop, procedure::walk_in_pages,
+     "key [count]", "Removes and returns the members with the lowest scores."},
+    {"zpopmax", -2, kPop, kSortedSet, kOneKey, kRows, on_key::zpop, procedure::walk_in_pages,
+     "key [count]", "Removes and returns the members with the highest scores."},
+    {"zmpop", -4, kPop, kSortedSet, kCountFirst, kRows, on_key::multi_pop, procedure::multi_pop,
+     "numkeys key [key ...] MIN | MAX [COUNT count]",
+     "Pops from the first sorted set that has members."},
+    {"bzpopmin", -3, kBlockingPop, kSortedSet, kKeysAndTimeout, kRows, on_key::multi_pop,
+     procedure::multi_pop, "key [key ...] timeout",
+     "Like ZPOPMIN on the first sorted set that has members. Waits if none has."},
+    {"bzpopmax", -3, kBlockingPop, kSortedSet, kKeysAndTimeout, kRows, on_key::multi_pop,
+     procedure::multi_pop, "key [key ...] timeout",
+     "Like ZPOPMAX on the first sorted set that has members. Waits if none has."},
+    {"bzmpop", -5, kBlockingPop, kSortedSet, kCountSecond, kRows, on_key::multi_pop,
+     procedure::multi_pop, "timeout numkeys key [key ...] MIN | MAX [COUNT count]",
+     "Like ZMPOP, but waits for members."},
+    {"zscan", -3, kRead, kSortedSet, kOneKey, kPage, on_key::scan, nullptr,
+     "key cursor [MATCH pattern] [COUNT count]", "Returns a page of members with their scores."},
+    {"zrandmember", -2, kRead, kSortedSet, kOneKey, kSample, on_key::random_members,
+     procedure::sample, "key [count [WITHSCORES]]", "Returns random members of a sorted set."},
+    {"zunion", -3, kRead, kSortedSet, kCountFirst, kHeader, nullptr, procedure::combine_sorted_sets,
+     "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX] [WITHSCORES]",
+     "Returns the union of sorted sets or sets."},
+    {"zinter", -3, kRead, kSortedSet, kCountFirst, kHeader, nullptr, procedure::combine_sorted_sets,
+     "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX] [WITHSCORES]",
+     "Returns the intersection of sorted sets or sets."},
+    {"zdiff", -3, kRead, kSortedSet, kCountFirst, kHeader, nullptr, procedure::combine_sorted_sets,
+     "numkeys key [key ...] [WITHSCORES]",
+     "Returns the difference between the first sorted set and the others."},
+    {"zintercard", -3, kRead, kSortedSet, kCountFirst, kHeader, nullptr,
+     procedure::combine_sorted_sets, "numkeys key [key ...] [LIMIT limit]",
+     "Returns the size of the intersection of sorted sets or sets."},
     {"ping", -1, Command::kForSubscribers, kConnection, kNoKeys, kHeader, nullptr, procedure::ping,
      "[message]", "Returns PONG or the message, or LOADING if the node is not ready."},
     {"echo", 2, 0, kConnection, kNoKeys, kHeader, nullptr, procedure::echo, "message",
@@ -227,16 +358,19 @@ constexpr Command kCommands[] = {
      "Commands on the whole database, such as `DBSIZE` and `KEYS`, count as several keys."},
     {"discard", 1, Command::kNotQueued, kTransactions, kNoKeys, kHeader, nullptr,
      procedure::discard, "", "Discards the queued commands."},
-    {"unwatch", 1, 0, kTransactions, kNoKeys, kHeader, nullptr, procedure::reply_ok, "",
-     "Does nothing, because there is no WATCH."},
-    {"eval", -3, kScript | kWrite, kScripting, kNoKeys, kHeader, on_key::eval, nullptr,
+    {"watch", -2, kRead | Command::kChangesSession | Command::kNotQueued, kTransactions, kAllKeys,
+     kHeader, nullptr, procedure::watch, "key",
+     "Makes the next EXEC fail if the key changes. A connection can watch one key."},
+    {"unwatch", 1, 0, kTransactions, kNoKeys, kHeader, nullptr, procedure::unwatch, "",
+     "Undoes WATCH."},
+    {"eval", -3, kScript | kWrite, kScripting, kCountSecond, kHeader, on_key::eval, nullptr,
      "script numkeys [key ...] [arg ...]",
      "Runs a Lua script atomically. It may access only its first key."},
-    {"eval_ro", -3, kScript, kScripting, kNoKeys, kHeader, on_key::eval, nullptr,
+    {"eval_ro", -3, kScript, kScripting, kCountSecond, kHeader, on_key::eval, nullptr,
      "script numkeys [key ...] [arg ...]", "Like EVAL, for a script that does not write."},
-    {"evalsha", -3, kScript | kWrite, kScripting, kNoKeys, kHeader, on_key::evalsha, nullptr,
+    {"evalsha", -3, kScript | kWrite, kScripting, kCountSecond, kHeader, on_key::evalsha, nullptr,
      "sha1 numkeys [key ...] [arg ...]", "Like EVAL, for a cached script."},
-    {"evalsha_ro", -3, kScript, kScripting, kNoKeys, kHeader, on_key::evalsha, nullptr,
+    {"evalsha_ro", -3, kScript, kScripting, kCountSecond, kHeader, on_key::evalsha, nullptr,
      "sha1 numkeys [key ...] [arg ...]", "Like EVAL_RO, for a cached script."},
     {"script", -2, 0, kScripting, kNoKeys, kHeader, nullptr, nullptr, "",
      "Manages the script cache."},
@@ -340,6 +474,14 @@ constexpr Command kCommands[] = {
      "Lists the subcommands."},
 };
 
+constexpr Command kInternalCommands[] = {
+    {"begin-watch", 2, kRead, kTransactions, kOneKey, kHeader, on_key::watch, nullptr, "", ""},
+    {"check-watch", 3, kRead | Command::kChecksWatch, kTransactions, kOneKey, kHeader,
+     on_key::watch, nullptr, "", ""},
+    {"await-elements", 4, kRead, kGeneric, kOneKey, kHeader, on_key::type, nullptr, "", ""},
+    {"stop-waiting", 4, kRead, kGeneric, kOneKey, kHeader, on_key::type, nullptr, "", ""},
+};
+
 // An open-addressing hash table of the commands, because every request looks one up several times.
 constexpr size_t kSlots = 512;
 
@@ -376,6 +518,11 @@ std::string_view quotable(std::string_view argument, size_t max_bytes = kMaxQuot
 }
 
 std::string unknown_command_error(Arguments arguments) {
+  for (const std::string_view name : {"copy", "smove", "sdiffstore", "sinterstore", "sunionstore",
+                                      "zdiffstore", "zinterstore", "zunionstore", "zrangestore"}) {
+    if (matches_keyword(arguments[0], name))
+      return concat({"ERR unknown command '", arguments[0], "': ", two_keys_error(name).substr(4)});
+  }
   std::string quoted;
   for (const std::string_view argument : arguments.subspan(1)) {
     if (quoted.size() >= kMaxQuotedBytes) break;
@@ -408,9 +555,16 @@ std::string reference_row(const Command& command) {
 }  // namespace
 
 const char* to_string(CommandGroup group) {
-  constexpr const char* kNames[] = {"string",       "generic",   "set",    "hash",  "connection",
-                                    "transactions", "scripting", "pubsub", "server"};
+  constexpr const char* kNames[] = {"string",    "generic",    "set",        "hash",
+                                    "list",      "sorted-set", "connection", "transactions",
+                                    "scripting", "pubsub",     "server"};
   return kNames[size_t(group)];
+}
+
+Type Command::member_type() const {
+  if (group == CommandGroup::kList) return Type::kList;
+  if (group == CommandGroup::kSortedSet) return Type::kSortedSet;
+  return group == CommandGroup::kSet ? Type::kSet : Type::kHash;
 }
 
 std::span<const Command> all_commands() { return table::kCommands; }
@@ -422,6 +576,13 @@ const Command* find_command(std::string_view name) {
     if (matches_keyword(name, kCommands[kIndex[slot]].name)) return &kCommands[kIndex[slot]];
   }
   return nullptr;
+}
+
+const Command* find_internal_command(std::string_view name) {
+  for (const Command& command : table::kInternalCommands) {
+    if (command.name == name) return &command;
+  }
+  return find_command(name);
 }
 
 // Subcommands directly follow their container.
@@ -460,31 +621,35 @@ const Command* resolve_command(Arguments arguments, std::string* error) {
 
 std::vector<std::string_view> keys_of(const Command& command, Arguments arguments) {
   std::vector<std::string_view> keys;
-  // These have no fixed key positions: an argument is the number of keys.
-  if (command.procedure == procedure::sintercard || command.on_key == on_key::eval ||
-      command.on_key == on_key::evalsha) {
-    // The number follows the script, or the name SINTERCARD. If it is invalid, there are no keys.
-    const Arguments rest = arguments.subspan(command.on_key ? 2 : 1);
+  const auto [first, last, step, count_index] = command.keys;
+  if (count_index != 0) {
+    // If the number is invalid, there are no keys.
+    const Arguments rest = arguments.subspan(size_t(count_index));
     const size_t count = size_t(parse_integer(rest[0]).value_or(0));
     if (count < rest.size()) keys.assign(rest.data() + 1, rest.data() + 1 + count);
   }
-  const auto [first, last, step] = command.keys;
-  const size_t end = last < 0 ? arguments.size() : size_t(last) + 1;
+  const size_t end = size_t(last < 0 ? std::ssize(arguments) + last : last) + 1;
   for (size_t i = uint8_t(first); first != 0 && i < end; i += size_t(step))
     keys.push_back(arguments[i]);
   return keys;
 }
 
+std::string two_keys_error(std::string_view name) {
+  return concat({"ERR ", to_upper(name),
+                 " would have to be atomic on two keys, but VorDB is atomic on only one; use a "
+                 "separate command for each key"});
+}
+
 std::string_view first_key(const Command& command, Arguments arguments) {
   if (command.keys.first != 0) return arguments[size_t(command.keys.first)];
-  // EVAL script numkeys [key ...]
-  return arguments.size() > 3 && parse_integer(arguments[2]).value_or(0) > 0 ? arguments[3] : "";
+  const Arguments rest = arguments.subspan(size_t(command.keys.count));
+  return rest.size() > 1 && parse_integer(rest[0]).value_or(0) > 0 ? rest[1] : "";
 }
 
 std::string command_reference() {
   // In the order of CommandGroup.
-  constexpr const char* kHeadings[] = {"Strings", "Keys",        "Sets",
-                                       "Hashes",  "Connections", "Transactions",
+  constexpr const char* kHeadings[] = {"Strings", "Keys",        "Sets",        "Hashes",
+                                       "Lists",   "Sorted sets", "Connections", "Transactions",
                                        "Scripts", "Pub/sub",     "Server"};
   std::string page =
       "# Redis commands\n\n"

@@ -1,5 +1,5 @@
 // The table of all Redis commands. It is used for dispatch, for the replies of COMMAND, and to
-// generate docs/reference/redis-commands.md. A "member" is a set element or a hash field.
+// generate docs/reference/redis-commands.md. A "member" is an element or a hash field.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +30,8 @@ enum class CommandGroup : uint8_t {
   kGeneric,
   kSet,
   kHash,
+  kList,
+  kSortedSet,
   kConnection,
   kTransactions,
   kScripting,
@@ -41,15 +43,19 @@ const char* to_string(CommandGroup group);
 // The data that must be loaded before a KeyFunction runs. All values include the key's header,
 // which is everything except its members. Argument 0 is the command name.
 enum class Needs : uint8_t {
-  kHeader,      // only the header
-  kBlindWrite,  // like kHeader, but may skip the old string unless NX, XX, GET or KEEPTTL is set
-  kOneMember,   // the member named by argument 2
-  kEachMember,  // the members named by all arguments from 2 on
-  kEachField,   // the members named by arguments 2, 4 and so on
-  kAllMembers,  // every member, one page at a time
-  kPage,        // the members that follow the cursor in argument 2
-  kSample,      // random members; the optional argument 2 is their number
-  kDeletion,    // the members of all types, to remove them; a large key takes several steps
+  kHeader,       // only the header
+  kBlindWrite,   // like kHeader, but may skip the old string unless NX, XX, GET or KEEPTTL is set
+  kOneMember,    // the member named by argument 2
+  kEachMember,   // the members named by all arguments from 2 on
+  kEachField,    // the members named by arguments 2, 4 and so on
+  kAllMembers,   // every member, one page at a time
+  kPage,         // the members that follow the cursor in argument 2
+  kSample,       // random members; the optional argument 2 is their number
+  kDeletion,     // the members of all types, to remove them; a large key takes several steps
+  kEachScored,   // the members in the pairs that follow the options of ZADD
+  kNewElements,  // like kHeader; the arguments from 2 on become list elements
+  kRows,         // ordered rows, which the command requests as it runs (ordered/walk.h)
+  kRank,         // kRows, and the member named by argument 2
 };
 
 struct Command {
@@ -69,12 +75,19 @@ struct Command {
     // a transaction. That transaction then continues if its client disconnects.
     kOrdered = 256,
     kForSubscribers = 512,  // allowed on a RESP2 connection that has subscriptions
+    // May wait for other clients. No other command of the connection runs at the same time.
+    kBlocks = 1024,
+    // Adds elements that a blocked client can take, so it follows the connection's earlier writes.
+    kPushes = 2048,
+    kChecksWatch = 4096,  // runs as a mutation, so that it is ordered with the writes of the key
   };
-  // The keys are every `step`-th argument from `first` to `last` inclusive, or to the end if -1.
+  // The keys are every `step`-th argument from `first` to `last` inclusive. A negative `last`
+  // counts from the end, where -1 is the last argument.
   struct KeyPositions {
-    int8_t first = 0;  // 0: no keys, or an argument gives their number (EVAL, SINTERCARD)
+    int8_t first = 0;  // 0: no keys, or see `count`
     int8_t last = 0;
     int8_t step = 0;
+    int8_t count = 0;  // if not 0, this argument is the number of keys, which follow it
   };
 
   std::string_view name;  // lowercase; a subcommand is named "container|subcommand"
@@ -91,9 +104,10 @@ struct Command {
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
   // Whether a request with this command is a kRedisWrite rather than a kRedisRead.
-  bool runs_as_mutation() const { return has(kWrites) || has(kScript); }
-  // The type whose members the command accesses. Meaningful only for set and hash commands.
-  Type member_type() const { return group == CommandGroup::kSet ? Type::kSet : Type::kHash; }
+  bool runs_as_mutation() const { return has(kWrites) || has(kScript) || has(kChecksWatch); }
+  bool walks_rows() const { return needs == Needs::kRows || needs == Needs::kRank; }
+  // The type whose members the command accesses. Meaningful only in the group of such a type.
+  Type member_type() const;
   // Whether this number of arguments, including the name, matches `arity`.
   bool accepts(size_t arguments) const {
     return arity < 0 ? arguments >= size_t(-arity) : arguments == size_t(arity);
@@ -104,6 +118,10 @@ struct Command {
 std::span<const Command> all_commands();
 // Ignores case. Returns null for an unknown name.
 const Command* find_command(std::string_view name);
+// Like find_command(), but also finds the commands that only a session may send to an owner:
+//   begin-watch KEY, check-watch KEY TOKEN                see on_key::watch
+//   await-elements KEY ID TYPE, stop-waiting KEY ID TYPE  add and remove a waiter; reply as TYPE
+const Command* find_internal_command(std::string_view name);
 // `container` is a command such as CONFIG, and must be an element of all_commands().
 std::vector<const Command*> subcommands_of(const Command& container);
 
@@ -114,6 +132,9 @@ std::string arity_error(const Command& command);
 
 // Returns the keys among the arguments of a resolved command.
 std::vector<std::string_view> keys_of(const Command& command, Arguments arguments);
+
+// Returns the error for a command that would have to be atomic on two keys.
+std::string two_keys_error(std::string_view name);
 
 // Like keys_of()[0], for a command with a single-key function. A script without keys runs on the
 // empty key.

@@ -12,11 +12,17 @@ namespace vordb::redis::on_key {
 KeyFunction get, set, setnx, setex, getset, getdel, getex, mget, mset, strlen, append, getrange,
     setrange, incr, incrbyfloat;
 // key_commands.cc
-KeyFunction del, exists, type, expire, ttl, persist, memory_usage;
-// member_commands.cc, in this order: shared by sets and hashes, sets only, hashes only
+KeyFunction del, exists, type, expire, ttl, persist, memory_usage, watch;
+// member_commands.cc, in this order: shared by several types, sets only, hashes only
 KeyFunction size, contains, remove, list, scan, random_members;
 KeyFunction sadd, smismember, spop;
 KeyFunction hset, hsetnx, hget, hmget, hstrlen, hincrby, hincrbyfloat;
+// core/types/redis/list/list_commands.cc
+KeyFunction push, pop, lmove, lindex, lset, lrange, ltrim, lrem, linsert, lpos;
+// core/types/redis/sorted_set/sorted_set_commands.cc
+KeyFunction zadd, zscore, zrank, zcount, zrange, zremrange, zpop;
+// core/types/redis/ordered/multi_pop.cc
+KeyFunction multi_pop;
 // core/types/redis/script/script_runner.cc
 KeyFunction eval, evalsha;
 
@@ -24,17 +30,22 @@ KeyFunction eval, evalsha;
 
 // Commands that run as coroutines on the node that the client is connected to, and may send any
 // number of single-key requests. They are defined in core/redis/. sum_over_keys adds up the replies
-// for several keys. in_chunks splits a command that names many members (set elements or hash
-// fields) into several requests, and in_pages does so for a read of a whole set or hash.
+// for several keys. in_chunks splits a command that names many members into several requests.
+// in_pages does so for a read of a whole set or hash, and walk_in_pages for a command on ordered
+// rows.
 namespace vordb::redis::procedure {
 
 // data_procedures.cc
-Procedure sum_over_keys, mget, mset, msetnx, in_chunks, in_pages, spop, sample, combine_sets,
-    sintercard;
+Procedure sum_over_keys, mget, mset, msetnx, in_chunks, in_pages, walk_in_pages, spop, sample,
+    combine_sets, sintercard;
+// sorted_set_procedures.cc
+Procedure combine_sorted_sets;
+// blocking_procedures.cc
+Procedure multi_pop;
 // database_procedures.cc
 Procedure scan, keys, randomkey, dbsize, flush, select;
 // transaction_procedures.cc
-Procedure multi, exec, discard;
+Procedure multi, exec, discard, watch, unwatch;
 // script_procedures.cc
 Procedure script_load, script_exists, script_flush, script_kill, rename;
 // pubsub_procedures.cc

@@ -28,6 +28,13 @@ std::optional<int64_t> KeyCall::integer(size_t index) {
   return value;
 }
 
+std::optional<uint64_t> KeyCall::pop_count() {
+  const int64_t count = args.size() > 2 ? parse_integer(args[2]).value_or(-1) : 1;
+  if (count >= 0) return uint64_t(count);
+  out.error("ERR value is out of range, must be positive");
+  return std::nullopt;
+}
+
 std::string KeyCall::expire_time_error() const {
   return concat({"ERR invalid expire time in '", command.name, "' command"});
 }

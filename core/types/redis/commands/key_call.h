@@ -18,6 +18,8 @@ namespace vordb::redis {
 
 inline constexpr std::string_view kSyntaxError = "ERR syntax error";
 inline constexpr std::string_view kIntegerError = "ERR value is not an integer or out of range";
+inline constexpr std::string_view kInt64MinError =
+    "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
 inline constexpr std::string_view kFloatError = "ERR value is not a valid float";
 inline constexpr std::string_view kOverflowError = "ERR increment or decrement would overflow";
 inline constexpr std::string_view kInfinityError = "ERR increment would produce NaN or Infinity";
@@ -25,6 +27,7 @@ inline constexpr std::string_view kWrongTypeError =
     "WRONGTYPE Operation against a key holding the wrong kind of value";
 
 class ScriptRunner;
+struct RangeContext;
 
 // The inputs of a request other than its commands, and the counters that limit its work.
 struct RunContext {
@@ -34,6 +37,9 @@ struct RunContext {
   std::string_view page_begin = {};  // paginated reads: the subkey at which this page starts
   std::string_view page_end = {};    // the subkey at which the next page starts; empty: last page
   ScriptRunner* scripts = nullptr;   // required if a command is a script
+  RangeContext* ranges = nullptr;    // required if a command is a script or walks rows
+  uint64_t watch_id = 0;             // of the key's watch on this owner; 0: none
+  bool has_failed_watch = false;     // the key has changed since WATCH, so no further command runs
   int64_t scan_steps = 0;            // the work of the request's SSCAN and HSCAN commands so far
   uint64_t repeated_samples = 0;     // counts toward kMaxRepeatedSamples
 };
@@ -51,11 +57,12 @@ struct KeyCall {
   ReplyWriter& out;
   RunContext& context;
 
-  // The next three functions write an error reply to `out` if they return false or nullopt.
+  // The next four functions write an error reply to `out` if they return false or nullopt.
   // check_type() succeeds if the key is absent or has this type.
   bool check_type(Type type);
   bool check_value_size(uint64_t bytes);         // at most kMaxValueBytes
   std::optional<int64_t> integer(size_t index);  // parses argument `index`
+  std::optional<uint64_t> pop_count();  // parses the optional argument 2, whose default is 1
 
   std::string expire_time_error() const;
   void reply_value(const std::optional<Value>& value) {

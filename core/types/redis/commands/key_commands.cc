@@ -74,7 +74,9 @@ void expire(KeyCall& call) {
   if (__builtin_mul_overflow(*time, uses_milliseconds(call) ? 1 : 1000, &time_ms) ||
       __builtin_add_overflow(time_ms, base_ms, &time_ms))
     return call.out.error(call.expire_time_error());
-  const bool applies = call.key.exists() && conditions->allow(call.key.expires_at_ms(), time_ms);
+  // INCR followed by EXPIRE NX must start a rate limiter's window in a database with a TTL too.
+  const uint64_t current_ms = call.key.has_default_expiry() ? 0 : call.key.expires_at_ms();
+  const bool applies = call.key.exists() && conditions->allow(current_ms, time_ms);
   call.out.integer(applies ? 1 : 0);
   // A time in the past is raised to at least 1, because 0 would remove the expiration time.
   if (applies) call.writer->set_expiry(call.key, uint64_t(std::max<int64_t>(time_ms, 1)));
@@ -95,7 +97,7 @@ void persist(KeyCall& call) {
   if (expires) call.writer->set_expiry(call.key, /*expires_at_ms=*/0);
 }
 
-// MEMORY USAGE key [SAMPLES count]. The set elements or hash fields are not loaded, so each counts
+// MEMORY USAGE key [SAMPLES count]. The members are not loaded, so each counts
 // as one typical record, as does the key itself. SAMPLES is validated and ignored.
 void memory_usage(KeyCall& call) {
   constexpr uint64_t kRecordBytes = 64;
@@ -110,6 +112,16 @@ void memory_usage(KeyCall& call) {
   const std::optional<Value> value = call.key.string();
   call.out.integer(int64_t((kRecordBytes + call.args[2].size()) * (call.key.size() + 1) +
                            (value ? value->text().size() : 0)));
+}
+
+// `begin-watch key` returns a token, and `check-watch key token` whether the key is unchanged
+// since. An expiration ends no watch, because it is no write, so the token includes whether the key
+// exists.
+void watch(KeyCall& call) {
+  const std::string token = std::to_string(call.context.watch_id) + (call.key.exists() ? "+" : "-");
+  if (call.args.size() == 2) return call.out.bulk(token);
+  call.context.has_failed_watch = call.context.watch_id == 0 || token != call.args[2];
+  call.out.integer(call.context.has_failed_watch ? 0 : 1);
 }
 
 }  // namespace vordb::redis::on_key

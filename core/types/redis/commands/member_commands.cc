@@ -1,6 +1,7 @@
-// Redis commands on sets and hashes. A set is treated as a hash without values. A member is a set
-// element or a hash field, and is identified in storage by a subkey that starts with a hash of its
-// name. That hash, its position, is the cursor of SSCAN and HSCAN.
+// Redis commands on sets and hashes, and those on sorted sets that need no order. A set is treated
+// as a hash without values, and a sorted set as one whose values are scores. A member is identified
+// in storage by a subkey that starts with a hash of its name. That hash, its position, is the
+// cursor of SSCAN, HSCAN and ZSCAN.
 //
 // Each function gets the arguments (`call.args`: the command's name, the key, and the rest) and a
 // view of the key (`call.key`), in which the members that the command needs are loaded. It
@@ -13,6 +14,7 @@
 #include "core/types/redis/commands/functions.h"
 #include "core/types/redis/commands/glob.h"
 #include "core/types/redis/commands/key_call.h"
+#include "core/types/redis/commands/score_arguments.h"
 
 namespace vordb::redis::on_key {
 
@@ -56,7 +58,13 @@ std::vector<std::string_view> pick_members(KeyCall& call, uint64_t count) {
   return members;
 }
 
-// Parses `count [WITHVALUES]` of SRANDMEMBER or HRANDFIELD. A negative count allows repetitions.
+// Returns the score of a visible member of a sorted set, as text.
+std::string score_text(const KeyView& key, std::string_view member) {
+  return format_score(decode_score(key.member(member).value_or(Value("")).text()));
+}
+
+// Parses `count [WITHVALUES | WITHSCORES]` of SRANDMEMBER, HRANDFIELD or ZRANDMEMBER. A negative
+// count allows repetitions.
 std::optional<int64_t> parse_sample_size(KeyCall& call) {
   const bool is_set = call.command.group == CommandGroup::kSet;
   if (is_set && call.args.size() > 3) {
@@ -65,12 +73,12 @@ std::optional<int64_t> parse_sample_size(KeyCall& call) {
   }
   const std::optional<int64_t> count = call.integer(2);
   if (!count) return std::nullopt;
+  const char* const option =
+      call.command.group == CommandGroup::kHash ? "withvalues" : "withscores";
   if (*count == INT64_MIN) {
-    call.out.error(
-        "ERR value is out of range, value must between -9223372036854775807 and "
-        "9223372036854775807");
+    call.out.error(kInt64MinError);
   } else if (call.args.size() > 4 ||
-             (call.args.size() == 4 && !matches_keyword(call.args[3], "withvalues"))) {
+             (call.args.size() == 4 && !matches_keyword(call.args[3], option))) {
     call.out.error(kSyntaxError);
   } else if (call.args.size() == 4 && std::abs(*count) > INT64_MAX / 2) {
     call.out.error("ERR value is out of range");
@@ -82,9 +90,9 @@ std::optional<int64_t> parse_sample_size(KeyCall& call) {
 
 }  // namespace
 
-// ---- sets and hashes
+// ---- several types
 
-// SCARD and HLEN.
+// SCARD, HLEN, LLEN and ZCARD.
 void size(KeyCall& call) {
   if (check_member_type(call)) call.out.integer(int64_t(call.key.size()));
 }
@@ -94,7 +102,7 @@ void contains(KeyCall& call) {
   if (check_member_type(call)) call.out.integer(call.key.member(subkey_at(call, 2)) ? 1 : 0);
 }
 
-// SREM and HDEL.
+// SREM, HDEL and ZREM.
 void remove(KeyCall& call) {
   if (!check_member_type(call)) return;
   int64_t removed = 0;
@@ -123,7 +131,8 @@ void list(KeyCall& call) {
   }
 }
 
-// SSCAN and HSCAN. The loaded members are one page, or the whole key in a transaction or script.
+// SSCAN, HSCAN and ZSCAN. The loaded members are one page, or the whole key in a transaction or
+// script.
 void scan(KeyCall& call) {
   const std::optional<uint64_t> cursor = parse_cursor(call.args[2]);
   if (!cursor) return call.out.error("ERR invalid cursor");
@@ -149,17 +158,19 @@ void scan(KeyCall& call) {
     if (glob.is_exhausted()) return call.out.error(kExpensivePatternError);
     next = position_of(call.context.page_end);
   }
-  const bool has_values = call.key.type() == Type::kHash;
+  const bool has_values = call.key.type() != Type::kSet;
   call.out.array(2);
   call.out.bulk(std::to_string(next));
   call.out.array(members.size() * (has_values ? 2 : 1));
   for (const std::string_view member : members) {
     call.out.bulk(name_of(member));
-    if (has_values) call.reply_value(call.key.member(member));
+    if (call.key.type() == Type::kHash) call.reply_value(call.key.member(member));
+    if (call.key.type() == Type::kSortedSet) call.out.bulk(score_text(call.key, member));
   }
 }
 
-// SRANDMEMBER and HRANDFIELD. With values, RESP3 nests each pair in an array, and RESP2 does not.
+// SRANDMEMBER, HRANDFIELD and ZRANDMEMBER. With values, RESP3 nests each pair in an array, and
+// RESP2 does not.
 void random_members(KeyCall& call) {
   const bool has_count = call.args.size() > 2;
   const std::optional<int64_t> count = has_count ? parse_sample_size(call) : 1;
@@ -179,7 +190,9 @@ void random_members(KeyCall& call) {
     const std::string_view member = members[repeats ? call.random_below(members.size()) : i];
     if (has_values && call.out.is_resp3()) call.out.array(2);
     call.out.bulk(name_of(member));
-    if (has_values) call.reply_value(call.key.member(member));
+    if (!has_values) continue;
+    call.key.type() == Type::kHash ? call.reply_value(call.key.member(member))
+                                   : call.out.floating(score_text(call.key, member));
   }
 }
 
@@ -202,10 +215,9 @@ void smismember(KeyCall& call) {
 void spop(KeyCall& call) {
   if (call.args.size() > 3) return call.out.error(kSyntaxError);
   const bool has_count = call.args.size() == 3;
-  const int64_t count = has_count ? parse_integer(call.args[2]).value_or(-1) : 1;
-  if (count < 0) return call.out.error("ERR value is out of range, must be positive");
-  if (!check_member_type(call)) return;
-  const std::vector<std::string_view> picked = pick_members(call, uint64_t(count));
+  const std::optional<uint64_t> count = call.pop_count();
+  if (!count || !check_member_type(call)) return;
+  const std::vector<std::string_view> picked = pick_members(call, *count);
   if (has_count) call.out.set(picked.size());
   if (!has_count && picked.empty()) call.out.null();
   for (const std::string_view member : picked) call.out.bulk(name_of(member));

@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "core/base/sort_unique.h"
+#include "core/types/redis/commands/functions.h"
+#include "core/types/redis/commands/score_arguments.h"
 
 namespace vordb::redis {
 
@@ -31,9 +33,12 @@ size_t scanned_bytes(const Command& command, const KeyState& state) {
 // Calls visit(name) for each member that the command names.
 template <typename Visit>
 void for_each_named_member(const Command& command, Arguments arguments, Visit&& visit) {
-  if (command.needs == Needs::kOneMember) return visit(arguments[2]);
-  if (command.needs != Needs::kEachMember && command.needs != Needs::kEachField) return;
-  for (size_t i = 2; i < arguments.size(); i += command.needs == Needs::kEachField ? 2 : 1)
+  const Needs needs = command.needs;
+  if (needs == Needs::kOneMember || needs == Needs::kRank) return visit(arguments[2]);
+  if (needs != Needs::kEachMember && needs != Needs::kEachField && needs != Needs::kEachScored)
+    return;
+  const size_t first = needs == Needs::kEachScored ? AddOptions(arguments).first_pair + 1 : 2;
+  for (size_t i = first; i < arguments.size(); i += needs == Needs::kEachMember ? 1 : 2)
     visit(arguments[i]);
 }
 
@@ -110,11 +115,13 @@ void add_scan(Selection& all, const Selection& next) {
 void add_to_selection(Selection& all, const Command& command, Arguments arguments, uint64_t seed) {
   add_scan(all, scan_for(command, arguments, /*page_begin=*/{}, seed));
   add_named_members(all, command, arguments);
+  all.has_ranges |= command.walks_rows();
 }
 
 size_t member_count(const Command& command, Arguments arguments) {
   size_t count = 0;
   for_each_named_member(command, arguments, [&](std::string_view) { ++count; });
+  if (command.needs == Needs::kNewElements) count = arguments.size() - 2;
   // SPOP with a count.
   if (command.needs == Needs::kSample && command.has(Command::kWrites) && arguments.size() == 3)
     count = size_t(std::clamp<int64_t>(parse_integer(arguments[2]).value_or(0), 0, INT32_MAX));
@@ -156,22 +163,29 @@ ClientReply to_client_reply(std::optional<std::string> result) {
 }
 
 bool returns_data(const Command& command, Arguments arguments) {
-  return command.has(Command::kReads) || has_set_option(command, arguments, {"get"});
+  return command.has(Command::kReads) || has_set_option(command, arguments, {"get"}) ||
+         (command.needs == Needs::kEachScored && AddOptions(arguments).increments);
 }
 
 bool writes_and_returns_value(const Command& command, Arguments arguments) {
   if (!command.runs_as_mutation()) return false;
-  // Scripts, GETSET, GETDEL, GETEX, SPOP, and SET with the option GET.
+  // Scripts, GETSET, GETDEL, GETEX, pops, and SET with the option GET.
   return command.has(Command::kScript) || command.name.starts_with("get") ||
+         (command.walks_rows() && command.has(Command::kReads)) ||
          command.needs == Needs::kSample || has_set_option(command, arguments, {"get"});
 }
 
 bool has_one_key(const Command& command, Arguments arguments) {
-  const auto [first, last, step] = command.keys;
-  // Of the commands without key positions, only scripts have a single-key function.
-  if (first == 0) return command.on_key && command.accepts(arguments.size());
+  const auto [first, last, step, count_index] = command.keys;
+  if (first == 0) {
+    if (count_index == 0 || !command.on_key || !command.accepts(arguments.size())) return false;
+    if (command.has(Command::kScript)) return true;
+    const std::vector<std::string_view> keys = keys_of(command, arguments);
+    return !keys.empty() && std::ranges::count(keys, keys[0]) == std::ssize(keys);
+  }
   if (arguments.size() <= size_t(first)) return false;
-  const size_t end = last < 0 ? arguments.size() : std::min(arguments.size(), size_t(last) + 1);
+  const size_t end =
+      std::min(arguments.size(), size_t(last < 0 ? std::ssize(arguments) + last : last) + 1);
   for (size_t i = size_t(first) + size_t(step); i < end; i += size_t(step)) {
     if (arguments[i] != arguments[size_t(first)]) return false;
   }
@@ -191,16 +205,25 @@ Program::Program(std::string_view encoded) {
   // This leaves room for the largest value with the longest field name and key.
   if (encoded.size() > kMaxTransactionOnKeyBytes) return;
   while (!encoded.empty()) {
+    const std::string_view rest = encoded;
     Step& step = steps_.emplace_back();
     if (!take_command(encoded, &step.arguments)) return;
+    if (steps_.size() == 1 && step.arguments[0] == kResumeCommand) {
+      resume_ = rest.substr(0, rest.size() - encoded.size());
+      steps_.clear();
+      continue;
+    }
     step.command = resolve_command(step.arguments, &error);
-    if (!step.command || !step.command->on_key) return;
+    if (!step.command) step.command = find_internal_command(step.arguments[0]);
+    if (!step.command || !step.command->on_key || !step.command->accepts(step.arguments.size()))
+      return;
     if (is_large && !size_error(*step.command, step.arguments).empty()) return;
     flags_ |= step.command->flags;
+    walks_rows_ |= step.command->walks_rows();
     members += member_count(*step.command, step.arguments);
     if (steps_.size() > kMaxProgramCommands) return;
   }
-  is_valid_ = !steps_.empty() &&
+  is_valid_ = !steps_.empty() && (resume_.empty() || !is_transaction()) &&
               (members <= kMaxProgramMembers || distinct_members() <= kMaxProgramMembers);
 }
 
@@ -212,8 +235,10 @@ size_t Program::distinct_members() const {
     const size_t before = names.size();
     for_each_named_member(*step.command, step.arguments,
                           [&](std::string_view name) { names.push_back(name); });
-    // A command that scans members, such as SPOP or DEL, names none.
-    if (names.size() == before && needs != Needs::kHeader && needs != Needs::kBlindWrite)
+    // A push, or a command that scans members, such as SPOP or DEL, names none. Walks have their
+    // own limits.
+    if (names.size() == before && needs != Needs::kHeader && needs != Needs::kBlindWrite &&
+        needs != Needs::kRows)
       unnamed += member_count(*step.command, step.arguments);
     // So many names are not worth sorting, and make the program invalid.
     if (names.size() > kMaxProgramCommands) return names.size();
@@ -227,7 +252,9 @@ bool Program::lists_members() const {
                      [](const Step& step) { return redis::lists_members(*step.command); });
 }
 
+// The progress of a page includes the name of a member.
 bool Program::returns_data() const {
+  if (!resume_.empty()) return true;
   return is_valid_ && std::any_of(steps_.begin(), steps_.end(), [](const Step& step) {
            return redis::returns_data(*step.command, step.arguments);
          });
@@ -240,6 +267,24 @@ bool Program::may_expand() const {
     return !command.has(Command::kWrites) || command.name == "append" ||
            command.name == "setrange" || writes_and_returns_value(command, step.arguments);
   });
+}
+
+KeyInterest Program::interest() const {
+  const auto& [command, arguments] = steps_[0];
+  if (command->on_key == on_key::watch && arguments.size() == 2) return {KeyInterest::Kind::kWatch};
+  if (command->on_key != on_key::type || arguments.size() != 4) return {};
+  return {
+      command->name == "stop-waiting" ? KeyInterest::Kind::kStopWaiting : KeyInterest::Kind::kWait,
+      uint64_t(parse_integer(arguments[2]).value_or(0)),
+      /*queue=*/uint8_t(arguments[3] == to_string(Type::kList) ? Type::kList : Type::kSortedSet)};
+}
+
+RangeContext Program::make_range_context(types::RangeLoad load) const {
+  RangeContext ranges{load, /*may_pause=*/!resume_.empty()};
+  ArgumentList command;
+  if (std::string_view encoded = resume_; take_command(encoded, &command))
+    ranges.resumed = parse_resume(command);
+  return ranges;
 }
 
 uint64_t Program::draw_seed(Random& random) const {
@@ -261,6 +306,7 @@ Selection Program::select(std::string_view page_begin, uint64_t seed) const {
     selection.is_blind_write =
         command.needs == Needs::kBlindWrite &&
         !has_set_option(command, step.arguments, {"nx", "xx", "get", "keepttl"});
+    selection.has_ranges = command.walks_rows();
     add_named_members(selection, command, step.arguments);
   }
   sort_unique(selection.members);
@@ -275,8 +321,12 @@ std::optional<std::string> Program::run(const KeyState& state, KeyWriter* writer
   ReplyWriter out(&replies, context.is_resp3);
   CommandSequence sequence(state, writer);
   for (const Step& step : steps_) {
-    if (sequence.run(*step.command, step.arguments, context, out)) return std::nullopt;
+    if (sequence.run(*step.command, step.arguments, context, out) ||
+        (context.ranges && context.ranges->has_failed()))
+      return std::nullopt;
+    if (context.has_failed_watch) break;
   }
+  if (context.ranges && context.ranges->paused) replies += encode_resume(*context.ranges->paused);
   return replies;
 }
 
@@ -299,6 +349,7 @@ const char* CommandSequence::run(const Command& command, Arguments arguments, Ru
   const KeyView key(state_, context.now_ms);
   KeyCall call{command, arguments, key, writer_, out, context};
   command.on_key(call);
+  if (context.ranges && context.ranges->exceeded_limit) return context.ranges->exceeded_limit;
   if (context.repeated_samples > kMaxRepeatedSamples) return "50,000 random members";
   return out.bytes() > kMaxKeyReplyBytes ? "14 MiB in a reply" : nullptr;
 }

@@ -1,11 +1,12 @@
 // A program is the list of Redis commands in a single-key request: one command, or a transaction on
-// one key. The commands' arguments determine which of the key's members (set elements or hash
+// one key. The commands' arguments determine which of the key's members (elements or hash
 // fields) must be loaded. One of the key's replicas then runs the commands without interruption.
 // Only the deletion of a large key continues in further steps.
 //
 // The key's other entries, its header, are loaded too, except that a blind write
 // (Needs::kBlindWrite) may skip the old string. A Selection lists the members to load by subkey,
-// their identifier in storage, and may add one scan over consecutive members.
+// their identifier in storage, and may add one scan over consecutive members. Commands on
+// lists and sorted sets request their rows only as they run (ordered/walk.h).
 #pragma once
 
 #include <cstddef>
@@ -16,10 +17,12 @@
 
 #include "absl/container/inlined_vector.h"
 #include "core/api/client_api.h"
+#include "core/api/key_interest.h"
 #include "core/api/selection.h"
 #include "core/env/random.h"
 #include "core/types/redis/commands/command_table.h"
 #include "core/types/redis/commands/key_call.h"
+#include "core/types/redis/commands/route.h"
 
 namespace vordb::redis {
 
@@ -33,7 +36,7 @@ inline constexpr size_t kMaxProgramBytes = 3 << 20;
 // The limit on the encoded size of any program, even of one command.
 inline constexpr size_t kMaxTransactionOnKeyBytes = kMaxValueBytes + 2 * kMaxMemberBytes;
 inline constexpr size_t kMaxScriptBytes = 256 << 10;
-// The number of members that a command names, or the count of SPOP. It is at least 1.
+// The number of members that a command names or pushes, or the count of SPOP. It is at least 1.
 size_t member_count(const Command& command, Arguments arguments);
 // Returns the error for something of `bytes` bytes that exceeds `limit`.
 std::string oversize_error(std::string_view what, size_t bytes, size_t limit);
@@ -69,7 +72,7 @@ class CommandSequence {
 
   // Runs one command and appends its reply, which may be an error, to `out`. Returns null, or the
   // limit that the commands have exceeded, such as "14 MiB in a reply". The edits must then be
-  // discarded.
+  // discarded, as they must if the command has missed rows (RangeContext::missing).
   const char* run(const Command& command, Arguments arguments, RunContext& context,
                   ReplyWriter& out);
   // Makes the next command skip KeyWriter::begin_next_command(). Call at the start of a script, for
@@ -96,7 +99,9 @@ class Program {
   bool is_valid() const { return is_valid_; }
   bool has(Command::Flag flag) const { return (flags_ & flag) != 0; }  // in any command
   // Whether the request is a kRedisWrite rather than a kRedisRead. True even for EVAL_RO.
-  bool runs_as_mutation() const { return has(Command::kWrites) || has(Command::kScript); }
+  bool runs_as_mutation() const {
+    return has(Command::kWrites) || has(Command::kScript) || has(Command::kChecksWatch);
+  }
   bool returns_data() const;  // whether a command needs the permission `read`
   // Whether the stored data or the replies can be much larger than the commands (MutationTraits).
   bool may_expand() const;
@@ -104,14 +109,21 @@ class Program {
   bool is_transaction() const { return steps_.size() > 1 || has(Command::kScript); }
   // Whether a command returns members that it does not name. Those in scripts do not count.
   bool lists_members() const;
+  // Whether RunContext::ranges is required.
+  bool may_walk_rows() const { return walks_rows_ || has(Command::kScript); }
+  // Returns the watch or waiter that the program registers.
+  KeyInterest interest() const;
+  // Returns the initial RunContext::ranges.
+  RangeContext make_range_context(types::RangeLoad load) const;
   // Returns a random seed for select() and RunContext, or 0 without scripts and random members.
   uint64_t draw_seed(Random& random) const;
 
   // Returns the members to load. `page_begin` is the subkey at which a paginated command such as
   // SMEMBERS continues, or empty for the first page.
   Selection select(std::string_view page_begin, uint64_t seed) const;
-  // Returns the concatenated replies of all commands, or nullopt if they exceed a limit of
-  // CommandSequence::run(). `state` must hold the header and the members that select() returned.
+  // Returns the concatenated replies of all commands, or nullopt if they miss rows or exceed a
+  // limit of CommandSequence::run(). `state` must hold the header and the members that select()
+  // returned.
   std::optional<std::string> run(const KeyState& state, KeyWriter* writer,
                                  RunContext context) const;
 
@@ -127,7 +139,9 @@ class Program {
   size_t distinct_members() const;
 
   absl::InlinedVector<Step, 1> steps_;
+  std::string_view resume_;  // the encoded kResumeCommand, or empty
   uint16_t flags_ = 0;
+  bool walks_rows_ = false;
   bool is_valid_ = false;
 };
 

@@ -108,6 +108,11 @@ void ReplyWriter::bulk(std::string_view bytes) {
   out_->append("\r\n");
 }
 
+void ReplyWriter::floating(std::string_view text) {
+  if (!is_resp3_) return bulk(text);
+  out_->append(",").append(text).append("\r\n");
+}
+
 void ReplyWriter::verbatim(std::string_view text, std::string_view format) {
   if (!is_resp3_) return bulk(text);
   header('=', int64_t(text.size() + 4));

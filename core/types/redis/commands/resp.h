@@ -47,6 +47,8 @@ class ReplyWriter {
   // Plain text that a client may display unquoted. `format` must have three characters.
   void verbatim(std::string_view text, std::string_view format = "txt");
   void null() { out_->append(is_resp3_ ? "_\r\n" : "$-1\r\n"); }
+  void null_array() { out_->append(is_resp3_ ? "_\r\n" : "*-1\r\n"); }
+  void floating(std::string_view text);  // a double, which is a bulk string in RESP2
   // Each must be followed by `count` replies, or `count` pairs of replies for a map.
   void array(size_t count) { header('*', int64_t(count)); }
   void set(size_t count) { header(is_resp3_ ? '~' : '*', int64_t(count)); }
@@ -68,6 +70,9 @@ class ReplyWriter {
 // ---- reading the output of a ReplyWriter
 
 inline bool is_error(std::string_view reply) { return reply.starts_with('-'); }
+inline bool is_null(std::string_view reply) {
+  return reply.starts_with('_') || reply.starts_with("$-") || reply.starts_with("*-");
+}
 // Removes the first line from `reply` and returns its number: the value of an integer, or the
 // length of a string or aggregate. If the line has no number, returns 0 and may remove only part of
 // it.

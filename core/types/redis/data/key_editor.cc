@@ -1,15 +1,27 @@
 #include "core/types/redis/data/key_editor.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 #include <vector>
 
 #include "core/base/assert.h"
+#include "core/base/sort_unique.h"
 #include "core/crdt/counter.h"
 
 namespace vordb::redis {
 
 using crdt::Entry;
+
+namespace {
+
+SharedEntry share(Entry&& entry) {
+  return entry.is_empty() ? nullptr : std::make_shared<const Entry>(std::move(entry));
+}
+
+bool is_live(const SharedEntry& entry) { return entry && !entry->live.empty(); }
+
+}  // namespace
 
 KeyEditor::KeyEditor(KeyState& state) : state_(state) {
   const KeyView view(state, /*now_ms=*/0);
@@ -22,20 +34,96 @@ void KeyEditor::attach(std::string_view subkey) {
 }
 
 void KeyEditor::put(std::string_view subkey, Entry entry) {
+  if (subkey.starts_with(crdt::kScoredMemberTag) || subkey.starts_with(crdt::kListElementTag))
+    return put_element(std::string(subkey), state_.share(subkey), share(std::move(entry)));
   attach(subkey);
   // `subkey` may point into the entry that is removed.
   subkey = changes_.back().subkey;
   const bool is_member = !is_header(subkey);
   if (is_member) summary_.subtract(entries_with_prefix(state_, member_of(subkey)));
-  state_.set(subkey, entry.is_empty() ? nullptr : std::make_shared<const Entry>(std::move(entry)));
+  state_.set(subkey, share(std::move(entry)));
   if (is_member) summary_.add(entries_with_prefix(state_, member_of(subkey)));
 }
 
+void KeyEditor::put_indexed(const std::string& member, const SharedEntry& stored, Entry entry) {
+  put_element(member, stored, share(std::move(entry)));
+}
+
+void KeyEditor::put_element(const std::string& subkey, const SharedEntry& before,
+                            const SharedEntry& after) {
+  if (before) summary_.subtract(std::array{KeyEntry{subkey, before}});
+  if (after) summary_.add(std::array{KeyEntry{subkey, after}});
+  added_elements_ += is_live(after) && !is_live(before);
+  apply(subkey, before, after);
+  if (crdt::is_ordered_row(subkey)) return;
+  // Each concurrent write has a row, because the time decides which of them is in effect (O1).
+  for (size_t i = 0; before && i < before->live.size(); ++i)
+    apply(index_subkey(subkey, before->live[i].payload), before, nullptr);
+  for (size_t i = 0; after && i < after->live.size(); ++i)
+    apply(index_subkey(subkey, after->live[i].payload), nullptr, after);
+}
+
+void KeyEditor::apply(const std::string& subkey, const SharedEntry& before,
+                      const SharedEntry& after) {
+  changes_.push_back({subkey, before, /*was_loaded=*/state_.find(subkey) != nullptr});
+  state_.set(subkey, after);
+  if (!crdt::is_ordered_row(subkey)) return;
+  if (is_live(after)) {
+    added_rows_.push_back(subkey);
+  } else if (!state_.complete_ranges.empty()) {
+    removed_rows_.push_back(subkey);
+  }
+}
+
+bool KeyEditor::try_find_indexed(const std::string& member) {
+  if (state_.find(member) ||
+      std::ranges::any_of(changes_, [&](const Change& change) { return change.subkey == member; }))
+    return true;
+  const std::span<const KeyEntry> rows = entries_between(state_.entries, kMembersEnd, kSortKeysEnd);
+  const auto row = std::ranges::find_if(
+      rows, [&](const KeyEntry& e) { return indexed_name(e.subkey) == name_of(member); });
+  if (row == rows.end()) return false;
+  state_.set(member, row->entry);
+  return true;
+}
+
+void KeyEditor::begin_rows(Type type, Hlc instance) {
+  const std::string prefix = row_prefix(type, instance);
+  std::vector<SubkeyRange>& ranges = state_.complete_ranges;
+  if (ranges.empty() || ranges.back().begin != prefix)
+    ranges.push_back({prefix, prefix + std::string(kSortKeysEnd)});
+}
+
 void KeyEditor::update_summary() {
+  std::string gaps(encoded_gaps(state_));
+  if (!gaps.empty() || !removed_rows_.empty()) {
+    // A gap stays known to this request when a new row splits it. No fetch could replace that: the
+    // position of a pushed element differs in each run.
+    if (!added_rows_.empty()) {
+      std::vector<SubkeyRange> known;
+      for (const RangeView& range : known_ranges(state_))
+        known.push_back({std::string(range.begin), std::string(range.end)});
+      state_.complete_ranges = std::move(known);
+    }
+    Gaps updated(state_);
+    for (const std::string& row : added_rows_) updated.record_addition(row);
+    sort_unique(removed_rows_);
+    if (!removed_rows_.empty()) updated.record_removals(state_, removed_rows_);
+    gaps = updated.encode(summary_);
+  }
+  added_rows_.clear();
+  removed_rows_.clear();
   SharedEntry before = state_.share(crdt::kSummarySubkey);
-  summary_.store_in(state_);
+  summary_.store_in(state_, std::move(gaps));
   if (state_.find(crdt::kSummarySubkey) != before.get())
     changes_.push_back({std::string(crdt::kSummarySubkey), std::move(before)});
+}
+
+void KeyEditor::roll_back() {
+  for (; !changes_.empty(); changes_.pop_back()) {
+    const Change& change = changes_.back();
+    state_.set(change.subkey, change.was_loaded ? change.before : nullptr);
+  }
 }
 
 std::span<const KeyEditor::Change> KeyEditor::finish() {
@@ -69,9 +157,8 @@ uint64_t KeyWriter::clamp_expiry_to_now(uint64_t time_ms) const {
 
 // The context of the result lists the live dots of the current entry, so that a merge removes them.
 // It omits those in the gap-free prefix (the base) of the vnode clock, which are implied.
-Entry KeyWriter::make_superseding_entry(std::string_view subkey) const {
+Entry KeyWriter::make_superseding_entry(const Entry* current) const {
   Entry entry;
-  const Entry* current = state().find(subkey);
   if (!current) return entry;
   entry.context = current->context;
   for (const crdt::LiveDot& live : current->live) {
@@ -92,7 +179,8 @@ void KeyWriter::replace(std::string_view subkey, crdt::Payload payload) {
 void KeyWriter::set_string(std::string_view value, uint64_t expires_at_ms) {
   crdt::Payload payload;
   payload.hlc = hlc_;
-  payload.expires_at_ms = clamp_expiry_to_now(expires_at_ms);
+  payload.expires_at_ms =
+      clamp_expiry_to_now(expires_at_ms != 0 ? expires_at_ms : string_expiry_ms_);
   payload.value = value;
   replace(crdt::kStringSubkey, std::move(payload));
 }
@@ -127,8 +215,16 @@ Hlc KeyWriter::prepare_cutoff(const KeyView& key) {
   return certain;
 }
 
-void KeyWriter::set_expiry(const KeyView& key, uint64_t expires_at_ms) {
+void KeyWriter::apply_default_expiry(uint64_t now_ms, uint64_t expires_at_ms) {
+  if (!editor_.has_changes()) return;
+  begin_next_command();
+  const KeyView key(state(), now_ms);
+  if (key.exists() && key.expires_at_ms() == 0) set_expiry(key, expires_at_ms, /*is_default=*/true);
+}
+
+void KeyWriter::set_expiry(const KeyView& key, uint64_t expires_at_ms, bool is_default) {
   crdt::Payload payload;
+  payload.counter_epoch = is_default ? 1 : 0;
   payload.hlc = hlc_;
   payload.expires_at_ms = clamp_expiry_to_now(expires_at_ms);
   payload.instance = prepare_cutoff(key);  // keeps obsolete instances from being revived
@@ -151,19 +247,45 @@ void KeyWriter::delete_expiry() {
   editor_.attach(crdt::kStringSubkey);  // as in set_expiry()
 }
 
-void KeyWriter::set_member(const KeyView& key, std::string_view member, std::string_view value) {
-  VORDB_ASSERT(!key.exists() || key.type() == type_of(member),
+crdt::Payload KeyWriter::make_member_payload(const KeyView& key, Type type,
+                                             std::string_view value) {
+  VORDB_ASSERT(!key.exists() || key.type() == type,
                "a member must join an instance of its own type (R1, R3)");
   if (!key.exists()) delete_expiry();  // a new key must not inherit a leftover TTL (R4)
+  if (!key.exists() && (type == Type::kList || type == Type::kSortedSet))
+    editor_.begin_rows(type, hlc_);
   crdt::Payload payload;
   payload.instance = instance_for(key);
-  if (type_of(member) == Type::kHash) {
-    payload.hlc = hlc_;
-    payload.added_at = assign_added_at(key, member);
-  }
+  if (type != Type::kSet) payload.hlc = hlc_;
   payload.value = value;
+  return payload;
+}
+
+void KeyWriter::set_member(const KeyView& key, std::string_view member, std::string_view value) {
+  crdt::Payload payload = make_member_payload(key, type_of(member), value);
+  if (type_of(member) == Type::kHash) payload.added_at = assign_added_at(key, member);
   replace(member, std::move(payload));
   reset_subtotals(member);
+}
+
+void KeyWriter::add_element(const KeyView& key, std::string_view sort_key, std::string_view value) {
+  replace(row_prefix(Type::kList, instance_for(key)).append(sort_key),
+          make_member_payload(key, Type::kList, value));
+}
+
+void KeyWriter::replace_element(const KeyEntry& row, std::string_view value) {
+  crdt::Payload payload;
+  payload.hlc = hlc_;
+  payload.instance = row.entry->latest_instance();
+  payload.value = value;
+  replace(row.subkey, std::move(payload));
+}
+
+void KeyWriter::remove_row(const KeyEntry& row) {
+  Entry removal = make_superseding_entry(row.entry.get());
+  if (type_of(row.subkey) == Type::kList) return editor_.put(row.subkey, std::move(removal));
+  editor_.put_indexed(member_subkey(Type::kSortedSet, indexed_name(row.subkey)), row.entry,
+                      std::move(removal));
 }
 
 void KeyWriter::remove_member(std::string_view member) {

@@ -1,9 +1,10 @@
 // Applies Redis writes to the in-memory copy of a key (R4, R5, R8). A key is stored as several
 // entries, each identified by a subkey. KeyWriter translates an operation such as "set this field"
 // into new entries. KeyEditor puts them into the key, records the changes for the replica to store,
-// and keeps the summary, an entry that counts the members, up to date.
+// and keeps the derived entries up to date: the summary, which counts the members, and the score
+// index of a sorted set.
 //
-// A member is a set element or a hash field, and the header is the rest of the key. The string is
+// A member is an element or a hash field, and the header is the rest of the key. The string is
 // the entry that SET writes, whose timestamp makes all earlier instances obsolete. A subtotal
 // holds one replica's increments of a value. An instance is one lifetime of the key, identified by
 // its creation timestamp, and is obsolete once it was overwritten or has expired. The expiry entry
@@ -16,10 +17,12 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/container/inlined_vector.h"
 #include "core/crdt/key_state.h"
 #include "core/crdt/vnode_clock.h"
+#include "core/types/redis/data/gaps.h"
 #include "core/types/redis/data/key_view.h"
 #include "core/types/redis/data/summary.h"
 
@@ -29,7 +32,8 @@ class KeyEditor {
  public:
   struct Change {
     std::string subkey;
-    SharedEntry before;  // null if the entry was absent
+    SharedEntry before;      // null if the entry was absent
+    bool was_loaded = true;  // otherwise `before` is known from the score index or its member
   };
 
   // `state` must hold the whole header, and all entries of every member that will be modified.
@@ -38,6 +42,14 @@ class KeyEditor {
   const KeyState& state() const { return state_; }
   // Replaces the entry at `subkey`, or removes it if `entry` is empty.
   void put(std::string_view subkey, crdt::Entry entry);
+  // Like put(), for a sorted set's member that need not be loaded. `stored` is its index row's
+  // entry.
+  void put_indexed(const std::string& member, const SharedEntry& stored, crdt::Entry entry);
+  // Returns true if the state has the current entry of a sorted set's member, or can take it from a
+  // loaded row. The member then needs no load, which could undo a change.
+  bool try_find_indexed(const std::string& member);
+  // Records that an instance has just been created, so that none of its rows needs a load.
+  void begin_rows(Type type, Hlc instance);
   // Adds an unmodified entry to the changes, so that replicas receive it together with them.
   // It may be absent; they then learn that this owner no longer has it.
   void attach(std::string_view subkey);
@@ -47,14 +59,26 @@ class KeyEditor {
   bool has_changes() const { return !changes_.empty(); }
   // Returns the changed and attached entries, including the summary, sorted by subkey.
   std::span<const Change> finish();
+  // Restores the entries that the state had before the changes. Not allowed after finish().
+  void roll_back();
+  // The number of list elements and members of sorted sets that were added.
+  uint64_t added_elements() const { return added_elements_; }
   // KeyView::due_time() of the key before the changes.
   std::optional<Hlc> previous_due_time() const { return previous_due_time_; }
 
  private:
+  // Changes a list element or a member of a sorted set. Null entries are absent.
+  void put_element(const std::string& subkey, const SharedEntry& before, const SharedEntry& after);
+  // Records the change of such an entry or of an index row, and applies it to the state.
+  void apply(const std::string& subkey, const SharedEntry& before, const SharedEntry& after);
+
   KeyState& state_;
   Summary summary_;
   std::optional<Hlc> previous_due_time_;
   absl::InlinedVector<Change, 2> changes_;
+  uint64_t added_elements_ = 0;
+  // The rows that have changed since the last update_summary().
+  std::vector<std::string> added_rows_, removed_rows_;
 };
 
 // Writes the entries of one mutation, and tags new values with its unique ID (its dot). A `key`
@@ -74,6 +98,8 @@ class KeyWriter {
         are_predecessors_sealed_(are_predecessors_sealed) {}
 
   const KeyState& state() const { return editor_.state(); }
+  KeyEditor& editor() { return editor_; }
+  const crdt::Dot& dot() const { return dot_; }
   // The highest timestamp used so far. Each added hash field takes one, to record their order.
   Hlc hlc() const { return Hlc{std::min(hlc_.word + added_fields_, Hlc::kMaxWord)}; }
   // Call between the commands of a transaction, which need distinct timestamps.
@@ -83,7 +109,11 @@ class KeyWriter {
   // effect now. set_expiry() implements EXPIRE and PERSIST: it keeps the value, and stores the time
   // with a cutoff above all obsolete instances.
   void set_string(std::string_view value, uint64_t expires_at_ms);
-  void set_expiry(const KeyView& key, uint64_t expires_at_ms);
+  void set_expiry(const KeyView& key, uint64_t expires_at_ms, bool is_default = false);
+  // Call after all commands. If they have left the key without an expiration time, sets this one.
+  void apply_default_expiry(uint64_t now_ms, uint64_t expires_at_ms);
+  // Makes set_string() use this time instead of none, which saves the expiry entry.
+  void set_default_string_expiry(uint64_t expires_at_ms) { string_expiry_ms_ = expires_at_ms; }
   // Call before set_expiry() if another owner may have extended a TTL that has passed here: the
   // full cutoff would hide that owner's later writes too (R9). The cutoff then covers only the
   // instances that are obsolete at `stable_time`, before which expirations are certain. The entries
@@ -95,9 +125,14 @@ class KeyWriter {
     may_purge_ = may_purge;
   }
   bool needs_purge() const { return needs_purge_; }
-  // `member` is a member_subkey(). `value` is empty for a set element.
+  // `member` is a member_subkey(). `value` is empty in a set, and the score in a sorted set.
   void set_member(const KeyView& key, std::string_view member, std::string_view value);
   void remove_member(std::string_view member);
+  // Adds a list element. No element may ever have had this sort key.
+  void add_element(const KeyView& key, std::string_view sort_key, std::string_view value);
+  // `row` is a copy of a visible, loaded row. replace_element() requires a list.
+  void replace_element(const KeyEntry& row, std::string_view value);
+  void remove_row(const KeyEntry& row);
   // Increments the string (`prefix` is kStringSubtotalPrefix) or a hash field (`prefix` is its
   // subkey). Returns false, with no effect, if this replica's total would exceed kMaxCounterTotal.
   bool increment(const KeyView& key, std::string_view prefix, int64_t amount);
@@ -128,7 +163,12 @@ class KeyWriter {
   void delete_expiry();
   uint64_t clamp_expiry_to_now(uint64_t time_ms) const;
   // Returns an empty entry that supersedes all writes in the current entry at `subkey`.
-  crdt::Entry make_superseding_entry(std::string_view subkey) const;
+  crdt::Entry make_superseding_entry(std::string_view subkey) const {
+    return make_superseding_entry(state().find(subkey));
+  }
+  crdt::Entry make_superseding_entry(const crdt::Entry* current) const;
+  // Returns the payload for a new value of a member. Prepares the key if that creates it.
+  crdt::Payload make_member_payload(const KeyView& key, Type type, std::string_view value);
   void replace(std::string_view subkey, crdt::Payload payload);
   void replace_with_tombstone();
   void remove(const KeyEntry& e);
@@ -142,6 +182,7 @@ class KeyWriter {
   Hlc hlc_;
   uint64_t added_fields_ = 0;  // by the current command; each takes a timestamp after `hlc_`
   const bool are_predecessors_sealed_;
+  uint64_t string_expiry_ms_ = 0;
   bool has_removed_key_ = false;
   bool uses_tombstones_ = false;
   std::optional<Hlc> stable_time_;

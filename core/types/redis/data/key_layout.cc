@@ -28,12 +28,20 @@ constexpr std::array<uint16_t, 256> kCrcTable = [] {
   return table;
 }();
 
+// The tags of members, and the one that follows them.
+constexpr std::string_view kTags = "\x06\x07\x08\x09\x0a";
+constexpr std::array kTypesByTag = {Type::kSet, Type::kHash, Type::kSortedSet, Type::kList};
+
+size_t tag_index(Type type) {
+  return size_t(std::find(kTypesByTag.begin(), kTypesByTag.end() - 1, type) - kTypesByTag.begin());
+}
+
 uint64_t name_hash(std::string_view name) { return XXH3_64bits(name.data(), name.size()); }
 
 }  // namespace
 
 const char* to_string(Type type) {
-  constexpr const char* kNames[] = {"none", "hash", "set", "string"};
+  constexpr const char* kNames[] = {"none", "hash", "set", "list", "zset", "string"};
   return kNames[size_t(type)];
 }
 
@@ -63,12 +71,12 @@ uint16_t slot_of(std::string_view key) {
 Type type_of(std::string_view subkey) {
   if (subkey == crdt::kStringSubkey || subkey.starts_with(kStringSubtotalPrefix))
     return Type::kString;
-  if (is_header(subkey)) return Type::kNone;
-  return subkey[0] == crdt::kSetMemberTag ? Type::kSet : Type::kHash;
+  if (is_header(subkey) || subkey >= kMembersEnd) return Type::kNone;
+  return kTypesByTag[size_t(subkey[0] - crdt::kSetMemberTag)];
 }
 
-std::string_view members_begin(Type type) { return type == Type::kSet ? "\x06" : "\x07"; }
-std::string_view members_end(Type type) { return type == Type::kSet ? "\x07" : "\x08"; }
+std::string_view members_begin(Type type) { return kTags.substr(tag_index(type), 1); }
+std::string_view members_end(Type type) { return kTags.substr(tag_index(type) + 1, 1); }
 
 std::string member_subkey(Type type, std::string_view name) {
   std::string subkey = position_begin(type, uint32_t(name_hash(name) >> 32));
@@ -105,6 +113,18 @@ std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string
   const auto last = std::partition_point(
       first, entries.end(), [&](const KeyEntry& e) { return e.subkey.starts_with(prefix); });
   return {first, last};
+}
+
+std::string row_prefix(Type type, Hlc instance) {
+  std::string prefix(1, type == Type::kList ? crdt::kListElementTag : crdt::kScoreIndexTag);
+  append_big_endian(prefix, instance.word);
+  return prefix;
+}
+
+std::string index_subkey(std::string_view member, const crdt::Payload& write) {
+  std::string subkey = row_prefix(Type::kSortedSet, write.instance) + write.value;
+  subkey.resize(crdt::kOrderedPrefixBytes + kScoreBytes);  // in case a peer's entry is malformed
+  return subkey.append(name_of(member));
 }
 
 std::string position_begin(Type type, uint32_t position) {

@@ -1,7 +1,7 @@
 // The storage layout of Redis keys (docs/internals/redis.md). A key is stored as several entries,
 // each identified by a subkey. The Redis code uses these terms:
 //
-//   member    a set element or a hash field
+//   member    an element of a set, list or sorted set, or a field of a hash
 //   subtotal  an entry with one replica's increments of a string or hash field (INCR, HINCRBY)
 //   string    the entry that SET writes
 //   expiry    the entry that EXPIRE and PERSIST write
@@ -9,11 +9,14 @@
 //             expiry entry and the string's subtotals
 //   instance  one lifetime of a key, from its creation until it is overwritten, deleted or expires;
 //             identified by the creation timestamp
+//   row       a list element, or an entry of a sorted set's score index, which each owner derives
+//             from the members. The rows of an instance are sorted by their *sort key*.
 //
 // Stored keys and member subkeys contain a hash, so that a position in storage order fits into
 // the integer cursor of SCAN and SSCAN.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -27,7 +30,7 @@
 namespace vordb::redis {
 
 inline constexpr size_t kMaxKeyBytes = 65'000;
-inline constexpr size_t kMaxMemberBytes = 1'000'000;  // set elements and hash field names
+inline constexpr size_t kMaxMemberBytes = 1'000'000;  // the names of members, but not list elements
 inline constexpr size_t kMaxValueBytes = 8'000'000;
 // A hash of up to this many fields is listed in insertion order (R10 in docs/internals/redis.md).
 inline constexpr size_t kMaxOrderedFields = 128;
@@ -38,7 +41,7 @@ inline constexpr uint32_t kMaxPageMembers = 10'000;
 inline constexpr uint32_t kSampleSlack = 64;
 
 // If instances of different types have the same timestamp, the higher enumerator wins.
-enum class Type : uint8_t { kNone, kHash, kSet, kString };
+enum class Type : uint8_t { kNone, kHash, kSet, kList, kSortedSet, kString };
 // Returns the name that the TYPE command reports.
 const char* to_string(Type type);
 
@@ -58,19 +61,20 @@ inline uint16_t partition_of(std::string_view stored, uint32_t ring_size) {
 
 // ---- subkeys
 
-// A subkey starts with a tag byte: 2 to 5 for the header, 6 for a set element and 7 for a hash
-// field. A member's tag is followed by its name's hash and length (4 bytes each) and the name.
+// A subkey starts with a tag byte: 2 to 5 for the header, 6 to 9 for members, and 10 for the score
+// index. The tag of a named member is followed by its name's hash and length (4 bytes each) and the
+// name. That of a row is followed by the instance (8 bytes) and the sort key.
 inline constexpr std::string_view kMembersBegin = "\x06";
-inline constexpr std::string_view kMembersEnd = "\x08";
+inline constexpr std::string_view kMembersEnd = "\x0a";
 inline bool is_header(std::string_view subkey) { return subkey < kMembersBegin; }
 
-// Returns the type of the data in an entry; kNone for the summary and the expiry entry.
+// Returns the type of the data in an entry; kNone for derived entries and the expiry entry.
 Type type_of(std::string_view subkey);
-// The half-open range of the member subkeys of a set or hash. members_begin() is also their prefix.
+// The half-open range of the member subkeys of a type. members_begin() is also their prefix.
 std::string_view members_begin(Type type);
 std::string_view members_end(Type type);
 
-// Returns the subkey of a set element, or of a hash field's value.
+// Returns the subkey of a member of a set or sorted set, or of a hash field's value.
 std::string member_subkey(Type type, std::string_view name);
 // Returns the member_subkey() of the member that an entry, such as a subtotal, belongs to.
 using types::member_of;
@@ -88,6 +92,24 @@ std::string subtotal_subkey(std::string_view prefix, const crdt::ReplicaId& repl
 bool is_subtotal(std::string_view subkey);
 // Returns the entries of `state` whose subkeys start with `prefix`, such as those of one member.
 std::span<const KeyEntry> entries_with_prefix(const KeyState& state, std::string_view prefix);
+
+// Returns the prefix of the rows of a list's or sorted set's instance.
+std::string row_prefix(Type type, Hlc instance);
+inline std::string_view sort_key_of(std::string_view row) {
+  return row.substr(crdt::kOrderedPrefixBytes);
+}
+// An upper bound of all sort keys.
+inline constexpr std::string_view kSortKeysEnd = "\xff\xff";
+// The value of a sorted set's member is its score, in this many bytes that sort in numeric order.
+// Its sort key is the score, followed by its name.
+inline constexpr size_t kScoreBytes = 8;
+// Returns the subkey of the row that indexes one write of a sorted set's member. The row's entry is
+// a copy of the member's.
+std::string index_subkey(std::string_view member, const crdt::Payload& write);
+// Returns the name of the member that a row of the score index belongs to.
+inline std::string_view indexed_name(std::string_view row) {
+  return row.substr(std::min(row.size(), crdt::kOrderedPrefixBytes + kScoreBytes));
+}
 
 // A position is the 32-bit hash of a member's name, and serves as the cursor of SSCAN and HSCAN.
 // Members with the same position are always on the same page. Returns the inclusive lower bound of

@@ -49,7 +49,8 @@ KeyView::KeyView(const KeyState& state, uint64_t now_ms)
                  .hlc = payload.hlc,
                  .horizon = is_later ? horizon_of(payload) : payload.hlc,
                  .cutoff = payload.instance,
-                 .expires_at_ms = payload.expires_at_ms};
+                 .expires_at_ms = payload.expires_at_ms,
+                 .is_default = payload.counter_epoch != 0};
       if (is_later) string_.horizon = just_after(string_.hlc);
     } else if (is_subtotal(e.subkey) && crdt::is_counter_present(*e.entry)) {
       instances_.push_back({Type::kString, payload.instance});
@@ -140,16 +141,22 @@ std::optional<Value> KeyView::string() const {
   return add_subtotals(Type::kString, text, entries_with_prefix(state_, kStringSubtotalPrefix));
 }
 
+// The latest value wins. Dots are ascending, so the highest one wins a tie.
+const crdt::Payload* KeyView::latest_write(Type type, const crdt::Entry& entry) const {
+  const crdt::Payload* latest = nullptr;
+  for (const crdt::LiveDot& live : entry.live) {
+    if (!is_obsolete(type, live.payload.instance) && (!latest || latest->hlc <= live.payload.hlc))
+      latest = &live.payload;
+  }
+  return latest;
+}
+
 std::optional<Value> KeyView::member(std::string_view member) const {
   const Type type = type_of(member);
   std::span<const KeyEntry> entries = entries_with_prefix(state_, member);
   const crdt::Payload* latest = nullptr;
   if (!entries.empty() && entries[0].subkey == member) {
-    // The latest value wins. Dots are ascending, so the highest one wins a tie.
-    for (const crdt::LiveDot& live : entries[0].entry->live) {
-      if (!is_obsolete(type, live.payload.instance) && (!latest || latest->hlc <= live.payload.hlc))
-        latest = &live.payload;
-    }
+    latest = latest_write(type, *entries[0].entry);
     entries = entries.subspan(1);
   }
   return add_subtotals(type, latest ? &latest->value : nullptr, entries);
@@ -169,7 +176,7 @@ std::optional<Hlc> KeyView::added_at(std::string_view field) const {
 
 std::vector<std::string_view> KeyView::members(std::string_view begin) const {
   std::vector<std::string_view> found;
-  if (type_ != Type::kSet && type_ != Type::kHash) return found;
+  if (type_ != Type::kSet && type_ != Type::kHash && type_ != Type::kSortedSet) return found;
   for (const KeyEntry& e : entries_with_prefix(state_, members_begin(type_))) {
     const bool is_present =
         is_subtotal(e.subkey) ? crdt::is_counter_present(*e.entry) : !e.entry->live.empty();

@@ -1,5 +1,5 @@
 // Computes the type, value and expiration time of a Redis key from its stored entries and the time
-// (R1 to R3), and determines which entries can be garbage-collected (R5, R6). A member is a set
+// (R1 to R3), and determines which entries can be garbage-collected (R5, R6). A member is an
 // element or a hash field, and the header is the rest of the key (key_layout.h), including the
 // summary that counts the members. A subtotal holds one replica's increments of a value.
 //
@@ -9,7 +9,7 @@
 // instance that was overwritten or has expired is obsolete, and its entries are invisible.
 //
 // Replicas that create a key concurrently start different instances. The newest one that is not
-// obsolete determines the type and the expiration time; ties go to the string, then the set. The
+// obsolete determines the type and the expiration time; ties go to the higher Type. The
 // other instances of that type are visible too unless obsolete, and those of other types are
 // hidden.
 //
@@ -67,27 +67,33 @@ class KeyView {
   Hlc instance() const { return instance_; }
   // Unix time in milliseconds; 0 if the key is absent or does not expire.
   uint64_t expires_at_ms() const { return exists() ? expiry_of(type_, instance_) : 0; }
-  // The number of members of a set or hash.
+  // Whether expires_at_ms() is the database's default, because no command has set one.
+  bool has_default_expiry() const { return instance_ < expiry_.horizon && expiry_.is_default; }
+  // The number of members.
   uint64_t size() const;
   const Summary& summary() const { return summary_; }
+  const KeyState& state() const { return state_; }
 
   // Returns nullopt unless the key is a string.
   std::optional<Value> string() const;
-  // Returns the value of a hash field, an empty value for a set element, or nullopt if the member
+  // Returns the value or encoded score of a member (empty in a set), or nullopt if the member
   // is absent. `member` is a member_subkey(), and the member's entries must be loaded. The caller
   // must check the type of the key.
   std::optional<Value> member(std::string_view member) const;
+  // Returns the write in a member's entry that is in effect, or null if all are obsolete.
+  const crdt::Payload* latest_write(Type type, const crdt::Entry& entry) const;
   // Returns the time at which a hash field was added, or nullopt if it is absent. The fields of a
   // small hash are listed in this order (R10).
   std::optional<Hlc> added_at(std::string_view field) const;
-  // Returns the subkeys of the loaded members that are visible, starting at the subkey `begin`.
+  // Returns the subkeys of the loaded, visible members that have names, starting at the subkey
+  // `begin`.
   std::vector<std::string_view> members(std::string_view begin = {}) const;
 
   // Whether the instance has been overwritten or has expired (R2).
   bool is_obsolete(Type type, Hlc instance) const;
   // Instances before this timestamp are permanently obsolete, even if the expiration time changes.
   Hlc replaced_before() const { return std::max(string_.hlc, expiry_.cutoff); }
-  // Returns the timestamp before which all instances of sets and hashes are obsolete. Unlike
+  // Returns the timestamp before which all instances with members are obsolete. Unlike
   // replaced_before(), it also accounts for an expiration time that has passed.
   Hlc obsolete_before() const;
   // Whether the key stores members of `type` (kNone: any type) from `instance` or a later one.
@@ -134,6 +140,7 @@ class KeyView {
     Hlc horizon;  // `expires_at_ms` applies to the instances before this one
     Hlc cutoff;
     uint64_t expires_at_ms = 0;
+    bool is_default = false;
   };
   struct Instance {
     Type type = Type::kNone;

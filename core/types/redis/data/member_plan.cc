@@ -112,14 +112,18 @@ MemberPlan plan_members(const Selection& selection, const MemberContext& context
   if (context.has_no_removed_entries && Summary::stored_in(*context.header) == Summary{})
     return {.covers_all_members = true};
   MemberPlan plan;
-  if (selection.is_header_only()) return plan;
+  if (selection.members.empty() && selection.scan == MemberScan::kNone) return plan;
   const KeyView key(*context.header, context.now_ms);
   if (selection.scan == MemberScan::kPurge) {
     plan_purge(selection, key, context, plan);
   } else if (selection.scan != MemberScan::kNone) {
     plan_scan(selection, key, context.step_entries, plan);
   }
-  plan.covers_all_members &= context.has_no_removed_entries;
+  // No scan of members loads the score index.
+  plan.covers_all_members &= context.has_no_removed_entries &&
+                             std::ranges::none_of(key.summary().rows, [](const Summary::Row& row) {
+                               return row.type == Type::kSortedSet;
+                             });
   for (auto member = selection.members.rbegin(); member != selection.members.rend(); ++member) {
     // HINCRBY stores subtotals after a field's value, so such a field needs a range read.
     const bool may_have_subtotals =

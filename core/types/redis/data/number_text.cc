@@ -1,9 +1,11 @@
-// The only floating-point code of core/ apart from Lua scripts. It performs one addition between
-// correctly rounded conversions, so compiler flags cannot change the result. Only the resulting
-// text is replicated.
+// The only floating-point code of core/ apart from Lua scripts. It performs one operation between
+// correctly rounded conversions, so compiler flags cannot change the result. Only that result is
+// replicated.
 #include "core/types/redis/data/number_text.h"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <cerrno>
 #include <charconv>
 #include <cmath>
@@ -30,6 +32,19 @@ std::optional<long double> parse_float(std::string_view text) {
   if (end != terminated.c_str() + terminated.size() || is_out_of_range || std::isnan(value))
     return std::nullopt;
   return value;
+}
+
+constexpr uint64_t kSignBit = uint64_t{1} << 63;
+
+std::optional<Score> to_score(double value) {
+  if (std::isnan(value)) return std::nullopt;
+  const auto bits = value == 0 ? 0 : std::bit_cast<uint64_t>(value);
+  return Score{(bits & kSignBit) != 0 ? ~bits : bits | kSignBit};
+}
+
+double to_double(Score score) {
+  const uint64_t bits = score.ordered_bits;
+  return std::bit_cast<double>((bits & kSignBit) != 0 ? bits & ~kSignBit : ~bits);
 }
 
 }  // namespace
@@ -69,6 +84,38 @@ std::optional<std::string> add_floats(std::string_view a, std::string_view b) {
   text.erase(text.find_last_not_of('0') + 1);
   if (text.ends_with('.')) text.pop_back();
   return text == "-0" ? "0" : text;
+}
+
+std::optional<int64_t> parse_seconds_as_ms(std::string_view text) {
+  const std::optional<long double> seconds = parse_float(text);
+  if (!seconds) return std::nullopt;
+  const long double ms = *seconds < 0 ? std::floor(*seconds * 1000) : std::ceil(*seconds * 1000);
+  return std::abs(ms) < 0x1p63L ? int64_t(ms) : ms < 0 ? INT64_MIN : INT64_MAX;
+}
+
+std::optional<Score> parse_score(std::string_view text, bool is_bound) {
+  if (text.size() >= kMaxFloatBytes) return std::nullopt;
+  const std::string terminated(text);
+  char* end = nullptr;
+  errno = 0;
+  const double value = std::strtod(terminated.c_str(), &end);
+  const bool is_odd = text.empty() || absl::ascii_isspace(uint8_t(text[0])) ||
+                      (errno == ERANGE && (std::isinf(value) || value == 0));
+  if (end != terminated.c_str() + terminated.size() || (is_odd && !is_bound)) return std::nullopt;
+  return to_score(value);
+}
+
+std::string format_score(Score score) {
+  std::array<char, 32> text{};
+  const std::to_chars_result end =
+      std::to_chars(text.begin(), text.end(), to_double(score), std::chars_format::general, 17);
+  return {text.data(), end.ptr};
+}
+
+std::optional<Score> add_scores(Score a, Score b) { return to_score(to_double(a) + to_double(b)); }
+
+std::optional<Score> multiply_scores(Score a, Score b) {
+  return to_score(to_double(a) * to_double(b));
 }
 
 }  // namespace vordb::redis

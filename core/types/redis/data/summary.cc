@@ -19,12 +19,21 @@ constexpr size_t kSummaryRowBytes = 1 + 3 * 8;
 
 }  // namespace
 
-SharedEntry summary_entry(std::string encoded) {
+SharedEntry summary_entry(std::string encoded, std::string gaps) {
   auto entry = std::make_shared<crdt::Entry>();
   crdt::LiveDot& live = entry->live.emplace_back();
   live.dot.counter = 1;  // a placeholder: the record format requires a dot
   live.payload.value = std::move(encoded);
+  if (gaps.empty()) return entry;
+  crdt::LiveDot& second = entry->live.emplace_back();
+  second.dot.counter = 2;
+  second.payload.value = std::move(gaps);
   return entry;
+}
+
+std::string_view encoded_gaps(const KeyState& state) {
+  const crdt::Entry* entry = state.find(crdt::kSummarySubkey);
+  return entry && entry->live.size() > 1 ? entry->live[1].payload.value : std::string_view();
 }
 
 std::string_view encoded_summary(const crdt::Entry& entry) {
@@ -39,10 +48,9 @@ Summary Summary::stored_in(const KeyState& state) {
   summary.field_subtotals = read_big_endian<uint64_t>(bytes);
   for (bytes.remove_prefix(8); bytes.size() >= kSummaryRowBytes;
        bytes.remove_prefix(kSummaryRowBytes)) {
-    summary.rows.push_back({bytes[0] == crdt::kSetMemberTag ? Type::kSet : Type::kHash,
-                            Hlc{read_big_endian<uint64_t>(bytes.substr(1))},
-                            read_big_endian<uint64_t>(bytes.substr(9)),
-                            read_big_endian<uint64_t>(bytes.substr(17))});
+    summary.rows.push_back(
+        {type_of(bytes.substr(0, 1)), Hlc{read_big_endian<uint64_t>(bytes.substr(1))},
+         read_big_endian<uint64_t>(bytes.substr(9)), read_big_endian<uint64_t>(bytes.substr(17))});
   }
   return summary;
 }
@@ -51,7 +59,7 @@ Summary Summary::recount(const KeyState& state) {
   Summary summary;
   for (size_t next = 0; next < state.entries.size();) {
     const std::string& subkey = state.entries[next].subkey;
-    if (is_header(subkey)) {
+    if (is_header(subkey) || crdt::is_derived(subkey)) {
       ++next;
       continue;
     }
@@ -62,7 +70,7 @@ Summary Summary::recount(const KeyState& state) {
   return summary;
 }
 
-void Summary::store_in(KeyState& state) const {
+void Summary::store_in(KeyState& state, std::string gaps) const {
   if (rows.empty() && field_subtotals == 0 && !state.find(crdt::kExpirySubkey) &&
       entries_with_prefix(state, kStringSubtotalPrefix).empty())
     return state.set(crdt::kSummarySubkey, nullptr);
@@ -74,8 +82,8 @@ void Summary::store_in(KeyState& state) const {
       append_big_endian(bytes, number);
   }
   const crdt::Entry* stored = state.find(crdt::kSummarySubkey);
-  if (!stored || encoded_summary(*stored) != bytes)
-    state.set(crdt::kSummarySubkey, summary_entry(std::move(bytes)));
+  if (!stored || encoded_summary(*stored) != bytes || encoded_gaps(state) != gaps)
+    state.set(crdt::kSummarySubkey, summary_entry(std::move(bytes), std::move(gaps)));
 }
 
 Summary::Row& Summary::row(Type type, Hlc instance) {

@@ -1,4 +1,4 @@
-// The summary of a Redis key (R7) counts its members (set elements or hash fields), so that TYPE,
+// The summary of a Redis key (R7) counts its members, such as hash fields, so that TYPE,
 // SCARD and HLEN need no scan. It has one row for each type and instance, where an instance is one
 // lifetime of the key, from its creation until it is overwritten, deleted or expires. The rows also
 // show the garbage collector which old instances still have data.
@@ -40,7 +40,9 @@ struct Summary {
   // Sets or removes the summary entry of `state`, which must hold the whole header. The entry is
   // stored, even without rows, unless the key has at most a string entry and removed members. Its
   // absence thus shows that the string is the only data to load.
-  void store_in(KeyState& state) const;
+  // `gaps` encodes the ranges without live rows, which scans skip (gaps.h). It replaces the stored
+  // ones.
+  void store_in(KeyState& state, std::string gaps = {}) const;
 
   // Adds or subtracts one member, given all its entries.
   void add(std::span<const KeyEntry> member) { count(member, /*delta=*/1); }
@@ -53,8 +55,9 @@ struct Summary {
   void count(std::span<const KeyEntry> member, int delta);
 };
 
-// Convert between the encoded summary and its entry.
-SharedEntry summary_entry(std::string encoded);
+// Convert between the encoded summary and its entry, whose second dot holds the gaps (gaps.h).
+SharedEntry summary_entry(std::string encoded, std::string gaps = {});
 std::string_view encoded_summary(const crdt::Entry& entry);
+std::string_view encoded_gaps(const KeyState& state);
 
 }  // namespace vordb::redis

@@ -4,6 +4,7 @@
 #include <array>
 #include <charconv>
 #include <cmath>
+#include <cstdlib>
 
 #include "core/types/redis/commands/text.h"
 
@@ -146,8 +147,9 @@ class ReplyEncoder {
 
 }  // namespace
 
-// The type bytes are + status, - error, $ string, : integer, _ null, * array, ~ set and % map. The
-// null of RESP2, which has the length -1, becomes false. A set becomes a table of true values.
+// The type bytes are + status, - error, $ string, : integer, _ null, a comma for a double, * array,
+// ~ set and % map. The null of RESP2, which has the length -1, becomes false. A set becomes a table
+// of true values.
 void push_reply(lua_State* lua, std::string_view& replies) {
   charge(lua, 10);
   luaL_checkstack(lua, 4, "reply is too deep");
@@ -156,6 +158,10 @@ void push_reply(lua_State* lua, std::string_view& replies) {
     const std::string_view line = take_reply(replies);
     push_string(lua, line.substr(1, line.size() - 3));
     return wrap_in_table(lua, type == '+' ? "ok" : "err");
+  }
+  if (type == ',') {
+    lua_pushnumber(lua, std::strtod(take_reply(replies).substr(1).data(), nullptr));  // ends at CR
+    return wrap_in_table(lua, "double");
   }
   if (type == '$' && replies[1] != '-') return push_string(lua, take_bulk(replies));
   const int64_t number = take_number(replies);

@@ -52,7 +52,7 @@ bool try_guess_values(const Command& command, Arguments arguments, ReplyWriter& 
 // the number of arguments is wrong. PUBLISH passes, so that call_command() aborts the script.
 std::string call_error(const Command* command, bool is_read_only) {
   if (!command) return "ERR Wrong number of args calling Redis command from script";
-  if (command->has(Command::kScript) ||
+  if (command->has(Command::kScript) || command->has(Command::kNotQueued) ||
       !(command->has(Command::kReads) || command->has(Command::kWrites) ||
         command->name == "publish"))
     return "ERR This Redis command is not allowed from script";
@@ -66,6 +66,7 @@ std::string call_error(const Command* command, bool is_read_only) {
 ScriptRunner::ScriptRunner(Inputs inputs, KeyWriter& writer, Clock& clock, MemberLoader load_member)
     : inputs_(std::move(inputs)),
       load_member_(load_member),
+      editor_(writer.editor()),
       commands_(writer.state(), &writer),
       budget_(clock, inputs_.loaded.cost),
       is_scan_empty_(Summary::stored_in(writer.state()).rows.empty()) {
@@ -137,8 +138,12 @@ void ScriptRunner::call_command(KeyCall& script, Arguments keys, Arguments argum
   const bool is_first_run = inputs_.loaded.cost.instructions == 0;
   // The first run treats missing fields as absent. If it has to be repeated, later runs guess.
   if (lacks_member && !is_first_run && try_guess_values(*command, arguments, out)) return;
+  const RangeContext& ranges = *script.context.ranges;
+  const uint64_t visited_rows = ranges.visited_rows;
   if (const char* limit = commands_.run(*command, arguments, script.context, out))
     budget_.abort(script_limit_error(limit));
+  if (!ranges.missing.empty()) budget_.abort("ERR the rows are not loaded");
+  budget_.charge(ranges.visited_rows - visited_rows);
 }
 
 void ScriptRunner::reject_unsupported(std::string_view name, ReplyWriter& out) {
@@ -164,7 +169,8 @@ bool ScriptRunner::try_charge(const Command& command, Arguments arguments) {
   if (++calls_ > kMaxProgramCommands) budget_.abort(script_limit_error("10,000 commands"));
   if (command.has(Command::kWrites)) {
     for (const std::string_view argument : arguments.subspan(2)) written_bytes_ += argument.size();
-    if (command.needs == Needs::kSample) popped_members_ += member_count(command, arguments);
+    if (command.needs == Needs::kSample || command.needs == Needs::kNewElements)
+      unnamed_members_ += member_count(command, arguments);
   }
   if (written_bytes_ > kMaxTransactionOnKeyBytes)
     budget_.abort(script_limit_error("10,000,000 written bytes"));
@@ -172,7 +178,7 @@ bool ScriptRunner::try_charge(const Command& command, Arguments arguments) {
 }
 
 bool ScriptRunner::check_member_count() {
-  if (members_.size() + popped_members_ > kMaxProgramMembers)
+  if (members_.size() + unnamed_members_ > kMaxProgramMembers)
     budget_.abort(script_limit_error("1,000 different members or fields"));
   return !budget_.is_aborted();
 }
@@ -196,7 +202,11 @@ bool ScriptRunner::try_require_data(const Command& command, Arguments arguments,
     if (!is_selected && !members_.contains(member) && !charge_member(member)) return false;
     members_.insert(member);
     if (!check_member_count()) return false;
-    if (is_covered || is_selected || try_load_member(member)) continue;
+    // A pop may have removed the member without loading it.
+    if (is_covered || is_selected ||
+        (type_of(member) == Type::kSortedSet && editor_.try_find_indexed(member)) ||
+        try_load_member(member))
+      continue;
     *lacks_member = true;
     if (!std::exchange(has_missed_, true)) budget_.limit_remaining(kLookaheadInstructions);
   }
@@ -233,9 +243,8 @@ bool ScriptRunner::is_scan_loaded() const {
 
 // The selection only grows, so the runs end, at the latest with the instruction budget.
 std::optional<ScriptProgress> ScriptRunner::next_run() const {
-  const ScriptCost cost = budget_.cost();
   if (!has_missed_) return std::nullopt;
-  ScriptProgress next{inputs_.loaded.selection, inputs_.loaded.seed, cost};
+  ScriptProgress next = progress();
   std::vector<std::string>& members = next.selection.members;
   members.insert(members.end(), members_.begin(), members_.end());
   sort_unique(members);

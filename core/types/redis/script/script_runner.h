@@ -3,6 +3,7 @@
 // elements or hash fields) that it needs are not known beforehand. The runner loads a named member
 // on demand if it can do so without waiting. Any other access to data that is not loaded is a miss.
 // A run with a miss is discarded, and a new runner repeats it once the missed data is loaded.
+// Missed rows of a list or sorted set are reported in RunContext::ranges instead of next_run().
 #pragma once
 
 #include <cstdint>
@@ -45,6 +46,10 @@ class ScriptRunner {
   // The Redis error if a script was aborted, and otherwise an empty string.
   const std::string& error() const { return budget_.error(); }
 
+  // Inputs::loaded for a run that follows a miss of only rows.
+  ScriptProgress progress() const {
+    return {inputs_.loaded.selection, inputs_.loaded.seed, cost()};
+  }
   ScriptCost cost() const { return budget_.cost(); }  // includes the earlier runs
   // Prepends the errors for unsupported commands that scripts have caught; see caught_errors.h.
   void add_caught_errors(std::string& replies) const;
@@ -62,15 +67,16 @@ class ScriptRunner {
 
   Inputs inputs_;
   MemberLoader load_member_;
+  KeyEditor& editor_;
   CommandSequence commands_;
   ScriptBudget budget_;
   const bool is_scan_empty_;                  // the key has no members that a scan could load
   std::set<std::string> members_;             // the subkeys that the scripts have named
   std::set<std::string> unsupported_errors_;  // encoded in RESP
   // These cover all scripts of this run. Unlike instructions and time, they restart with each run.
-  size_t popped_members_ = 0;  // SPOP's counts; with `members_`, at most kMaxProgramMembers
-  size_t calls_ = 0;           // commands on the key; at most kMaxProgramCommands
-  size_t written_bytes_ = 0;   // writes' arguments after the key; at most kMaxTransactionOnKeyBytes
+  size_t unnamed_members_ = 0;  // of pushes and SPOP; with `members_`, at most kMaxProgramMembers
+  size_t calls_ = 0;            // commands on the key; at most kMaxProgramCommands
+  size_t written_bytes_ = 0;  // writes' arguments after the key; at most kMaxTransactionOnKeyBytes
   bool has_missed_ = false;
 };
 

@@ -1,5 +1,7 @@
 // The standard libraries of the sandbox. This file removes the functions that access the host or
 // load code, and replaces those that could crash a node, run unchecked, or reveal an address.
+// charge(), charge_memory() and reserve_cpu() debit the budget of the script. Once that is spent,
+// they abort the script with an error that it cannot catch.
 #include <algorithm>
 #include <array>
 #include <bit>
