@@ -117,8 +117,11 @@ std::optional<ClientError> ClientCodec::convert(pb::Request* message, ClientRequ
 
 void ClientCodec::encode(uint32_t request_id, std::string_view key, ClientReply&& reply,
                          std::string* out) {
-  if (reply.operation == Operation::kRedisWrite)
+  if (reply.operation == Operation::kRedisWrite) {
     redis::take_caught_errors(reply.value, reply.items);
+    // `ok` has no room for the replies of the commands.
+    if (reply.kind == ClientReply::Kind::kOk) reply.kind = ClientReply::Kind::kValue;
+  }
   if (is_redis(reply.operation)) key = {};  // the stored key, which clients do not know
   const size_t small = std::min<size_t>(kSmallResponseBytes, impl_->max_frame_bytes);
   if (encode_small(request_id, key, reply, small, out)) return;
