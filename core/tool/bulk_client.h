@@ -31,6 +31,7 @@ class BulkClient {
   BulkClient(ToolEnv& env, int retry_seconds);
 
   ToolEnv& env() const { return env_; }
+  uint64_t retry_seconds() const { return retry_seconds_; }
 
   // The bucket list that the constructor fetched. It also has the number of cluster members.
   const pb::BucketsResponse& initial_buckets() const { return buckets_; }

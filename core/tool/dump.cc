@@ -190,7 +190,7 @@ class Dumper final : RedisKeyReader {
     if (response.buckets().buckets().empty()) return false;
     const pb::BucketConfig& now = response.buckets().buckets(0);
     return now.type() != config().type() || now.replication_n() != config().replication_n() ||
-           (now.ttl_seconds() == 0) != (config().ttl_seconds() == 0);
+           (!is_redis(now) && (now.ttl_seconds() == 0) != (config().ttl_seconds() == 0));
   }
 
   // Returns false if the bucket has been deleted.
@@ -297,7 +297,7 @@ class Dumper final : RedisKeyReader {
       parser.feed(response.value().value());
       std::vector<RedisReply> replies;
       while (RedisReply reply = parser.next()) replies.push_back(std::move(reply));
-      if (replies.size() != calls[index].count) throw std::runtime_error("a reply is missing");
+      if (replies.size() < calls[index].count) throw std::runtime_error("a reply is missing");
       take(index, replies);
     });
   }

@@ -18,6 +18,7 @@
 #include "core/tool/command_error.h"
 #include "core/tool/dump_json.h"
 #include "core/tool/redis_records.h"
+#include "core/types/redis/data/number_text.h"
 #include "core/wire/client_convert.h"
 
 namespace vordb {
@@ -36,7 +37,8 @@ uint64_t checksum_of(std::string_view bytes, uint64_t previous) {
 // Strings and sets fit two types of bucket; `prefers_redis` selects between them.
 BucketType type_for(const pb::DumpRecord& record, bool prefers_redis) {
   if (record.has_counter()) return BucketType::kPnCounter;
-  if (prefers_redis || !record.fields().empty()) return BucketType::kRedis;
+  if (prefers_redis || (!record.has_value() && record.elements().empty()))
+    return BucketType::kRedis;
   return record.has_value() ? BucketType::kLww : BucketType::kOrswot;
 }
 
@@ -48,7 +50,8 @@ BucketType type_of(const pb::BucketConfig& bucket) {
 }
 
 size_t item_count(const pb::DumpRecord& record) {
-  return size_t(std::max({1, record.elements_size(), record.fields_size()}));
+  return size_t(std::max(
+      {1, record.elements_size(), record.fields_size(), record.scores_size(), record.list_size()}));
 }
 
 std::vector<std::string> trailer_warnings(const pb::DumpTrailer& trailer) {
@@ -101,6 +104,10 @@ void DumpWriter::add(const std::string& bucket, pb::DumpRecord&& record) {
   }
   for (pb::DumpField& field : *record.mutable_fields())
     part_with_room(field.ByteSizeLong())->add_fields()->Swap(&field);
+  for (pb::DumpField& member : *record.mutable_scores())
+    part_with_room(member.ByteSizeLong())->add_scores()->Swap(&member);
+  for (std::string& element : *record.mutable_list())
+    part_with_room(element.size())->add_list()->swap(element);
 }
 
 void DumpWriter::make_room(size_t bytes) {
@@ -286,21 +293,23 @@ bool DumpReader::next(pb::DumpFrame* frame) {
   return false;
 }
 
-void DumpReader::validate(const pb::DumpFrame& frame) {
+void DumpReader::validate(pb::DumpFrame& frame) {
   static const ConstraintChecker kConstraints({pb::DumpFrame::descriptor()});
   if (const absl::Status status = kConstraints.check(frame); !status.ok())
     fail(std::string(status.message()));
-  for (const pb::DumpRecord& record : frame.data().records())
+  if (!frame.has_data()) return;
+  for (pb::DumpRecord& record : *frame.mutable_data()->mutable_records())
     validate(frame.data().bucket(), record);
 }
 
-void DumpReader::validate(const std::string& bucket_name, const pb::DumpRecord& record) {
+void DumpReader::validate(const std::string& bucket_name, pb::DumpRecord& record) {
   const int contents = int(record.has_value()) + int(record.has_counter()) +
-                       int(!record.elements().empty()) + int(!record.fields().empty());
+                       int(!record.elements().empty()) + int(!record.fields().empty()) +
+                       int(!record.scores().empty()) + int(!record.list().empty());
   if (contents != 1)
     fail(
-        "a record must have exactly one of a value, a counter and a nonempty list of elements or "
-        "fields");
+        "a record must have exactly one of a value, a counter and a nonempty set, hash, sorted set "
+        "or list");
   if (!buckets_.contains(bucket_name)) {
     pb::BucketConfig bucket;
     bucket.set_name(bucket_name);
@@ -315,22 +324,33 @@ void DumpReader::validate(const std::string& bucket_name, const pb::DumpRecord& 
   if (is_redis(bucket)) {
     if (const std::string problem = check_redis_size_limits(record); !problem.empty())
       fail("a Redis key " + problem);
+    for (const pb::DumpField& member : record.scores()) {
+      if (!redis::parse_score(member.value())) fail("a score must be a number, inf or -inf");
+    }
   } else if (record.key().empty() || !is_utf8(record.key()) ||
              !std::all_of(record.elements().begin(), record.elements().end(), is_utf8)) {
     fail("a key must not be empty, and keys and elements must be valid UTF-8");
   } else if (record.expires_at() > Hlc::kMaxMs) {
     fail(fmt::format("expires_at must be at most {}", Hlc::kMaxMs));
   }
+  if (bucket_name != current_bucket_ || record.key() != current_key_) list_length_ = 0;
+  record.set_list_offset(list_length_);
+  list_length_ += uint64_t(record.list_size());
+  current_key_ = record.key();
   if (format_ == DumpFormat::kJsonLines) check_duplicate(bucket_name, record);
   current_bucket_ = bucket_name;
 }
 
 void DumpReader::check_duplicate(const std::string& bucket, const pb::DumpRecord& record) {
-  enum Kind : uint8_t { kSingle, kSet, kHash };
-  const Kind kind = !record.elements().empty() ? kSet : !record.fields().empty() ? kHash : kSingle;
+  if (record.list_offset() != 0 && !record.list().empty()) return;
+  enum Kind : uint8_t { kSingle, kSet, kHash, kSortedSet };
+  const Kind kind = !record.elements().empty() ? kSet
+                    : !record.fields().empty() ? kHash
+                    : !record.scores().empty() ? kSortedSet
+                                               : kSingle;
   const XXH128_hash_t hash =
       XXH3_128bits_withSeed(record.key().data(), record.key().size(), checksum_of(bucket, 0));
-  for (const Kind earlier : {kSingle, kSet, kHash}) {
+  for (const Kind earlier : {kSingle, kSet, kHash, kSortedSet}) {
     if ((earlier != kind || kind == kSingle) && keys_.contains({hash.high64, hash.low64 + earlier}))
       fail(fmt::format("the key {} occurs more than once in the bucket {}",
                        record.key().substr(0, 200), bucket));

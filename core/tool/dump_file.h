@@ -39,7 +39,7 @@ BucketType type_of(const pb::BucketConfig& bucket);
 inline bool is_redis(const pb::BucketConfig& bucket) {
   return type_of(bucket) == BucketType::kRedis;
 }
-// Returns the number of values, counters, set elements or fields.
+// Returns the number of values, counters, elements or fields.
 size_t item_count(const pb::DumpRecord& record);
 // Describes the ways in which a dump with this trailer may be incomplete.
 std::vector<std::string> trailer_warnings(const pb::DumpTrailer& trailer);
@@ -51,7 +51,7 @@ class DumpWriter {
       : out_(out), format_(format), position_(position) {}
 
   void write_header(const pb::DumpHeader& header);
-  // Buffers the record until a frame is full. A large set or hash is split between frames.
+  // Buffers the record until a frame is full. A large key is split between frames.
   void add(const std::string& bucket, pb::DumpRecord&& record);
   // These also write all buffered records, and flush the stream.
   void write_checkpoint(const pb::DumpCheckpoint& checkpoint);
@@ -99,9 +99,10 @@ class DumpReader {
   void read_binary_frame(pb::DumpFrame* frame);
   std::optional<pb::DumpFrame> read_line();
   bool read_json_frame(pb::DumpFrame* frame);
-  void validate(const pb::DumpFrame& frame);
-  void validate(const std::string& bucket_name, const pb::DumpRecord& record);
-  // Only a set or a hash may span several records.
+  // These also set `list_offset`.
+  void validate(pb::DumpFrame& frame);
+  void validate(const std::string& bucket_name, pb::DumpRecord& record);
+  // A value or counter has one record, and those of a list must be consecutive.
   void check_duplicate(const std::string& bucket, const pb::DumpRecord& record);
   void add_bucket(const pb::BucketConfig& bucket);
 
@@ -114,6 +115,8 @@ class DumpReader {
   pb::DumpTrailer trailer_;
   std::map<std::string, pb::BucketConfig> buckets_;
   std::string current_bucket_;
+  std::string current_key_;
+  uint64_t list_length_ = 0;                                 // of `current_key_`, so far
   absl::flat_hash_set<std::pair<uint64_t, uint64_t>> keys_;  // hashes of bucket, key and type
 };
 

@@ -80,6 +80,41 @@ TEST_CASE("dump file: both formats preserve the header and all types, and split 
   }
 }
 
+TEST_CASE("dump file: lists keep their order across frames, and scores their text") {
+  for (const DumpFormat format : {DumpFormat::kBinary, DumpFormat::kJsonLines}) {
+    std::ostringstream out;
+    DumpWriter writer(out, format);
+    pb::DumpHeader header;
+    header.set_version(kDumpVersion);
+    writer.write_header(header);
+    pb::DumpRecord ranks = record("ranks"), list = record("long"), other = record("short");
+    ranks.add_scores()->set_name("\xff");
+    ranks.mutable_scores(0)->set_value("-inf");
+    for (int i = 0; i < 1500; ++i) list.add_list(std::to_string(i) + "\xff");
+    other.add_list("");
+    for (pb::DumpRecord* added : {&ranks, &list, &other}) writer.add("db", std::move(*added));
+    writer.write_trailer({});
+    const std::vector<pb::DumpData> frames = read_all(out.str());
+    REQUIRE(frames.size() == 2);
+    CHECK(frames[0].records(0).scores(0).name() == "\xff");
+    CHECK(frames[0].records(0).scores(0).value() == "-inf");
+    CHECK(frames[1].records(0).list(0) == "999\xff");
+    CHECK(frames[1].records(0).list_offset() == 999);
+    CHECK(frames[1].records(1).list_offset() == 0);
+  }
+}
+
+TEST_CASE("dump file: the lines of a list must be consecutive, and scores must be numbers") {
+  const auto line = [](const std::string& key, const std::string& contents) {
+    return R"({"bucket":"b","key":")" + key + "\"," + contents + "}\n";
+  };
+  const std::string list = line("l", R"("list":["a"])");
+  const std::string scores = line("z", R"("scores":{"a":1.5,"b":"inf"})");
+  CHECK(error_of(list + list + scores + scores) == "");
+  CHECK(error_of(list + scores + list).find("more than once") != std::string::npos);
+  CHECK(error_of(line("z", R"("scores":{"a":"nan"})")).find("a score") != std::string::npos);
+}
+
 TEST_CASE("dump file: every truncation, changed byte and appended byte is detected") {
   const std::string bytes = sample_dump(DumpFormat::kBinary);
   REQUIRE(error_of(bytes) == "");

@@ -38,11 +38,13 @@ Json record_json(const std::string& bucket, const pb::DumpRecord& record) {
   set_bytes(json, "key", record.key());
   if (record.has_value()) set_bytes(json, "value", record.value());
   if (record.has_counter()) json["counter"] = record.counter();
-  const bool is_text =
-      std::all_of(record.elements().begin(), record.elements().end(), is_utf8) &&
-      std::all_of(record.fields().begin(), record.fields().end(), [](const pb::DumpField& field) {
-        return is_utf8(field.name()) && is_utf8(field.value());
-      });
+  const auto is_text_field = [](const pb::DumpField& field) {
+    return is_utf8(field.name()) && is_utf8(field.value());
+  };
+  const bool is_text = std::ranges::all_of(record.elements(), is_utf8) &&
+                       std::ranges::all_of(record.list(), is_utf8) &&
+                       std::ranges::all_of(record.fields(), is_text_field) &&
+                       std::ranges::all_of(record.scores(), is_text_field);
   const auto encode = [&](const std::string& bytes) {
     return is_text ? bytes : absl::Base64Escape(bytes);
   };
@@ -50,6 +52,10 @@ Json record_json(const std::string& bucket, const pb::DumpRecord& record) {
     json[is_text ? "elements" : "elements_base64"].push_back(encode(element));
   for (const pb::DumpField& field : record.fields())
     json[is_text ? "fields" : "fields_base64"][encode(field.name())] = encode(field.value());
+  for (const pb::DumpField& member : record.scores())
+    json[is_text ? "scores" : "scores_base64"][encode(member.name())] = member.value();
+  for (const std::string& element : record.list())
+    json[is_text ? "list" : "list_base64"].push_back(encode(element));
   if (record.expires_at() != 0) json["expires_at"] = record.expires_at();
   return json;
 }
@@ -85,10 +91,11 @@ const char* read_record_field(std::string name, const Json& json, pb::DumpData& 
       problem = "is not valid base64";
     }
   };
-  if (name == "elements") {
+  if (name == "elements" || name == "list") {
     if (!json.is_array()) return "must be an array of strings";
     for (const Json& element : json)
-      decode(element, record.add_elements(), "must be an array of strings");
+      decode(element, name == "list" ? record.add_list() : record.add_elements(),
+             "must be an array of strings");
   } else if (name == "fields") {
     if (!json.is_object()) return "must be an object with string values";
     for (const auto& item : json.items()) {
@@ -96,13 +103,22 @@ const char* read_record_field(std::string name, const Json& json, pb::DumpData& 
       decode(item.key(), field.mutable_name(), "");
       decode(item.value(), field.mutable_value(), "must be an object with string values");
     }
+  } else if (name == "scores") {
+    if (!json.is_object()) return "must be an object";
+    for (const auto& item : json.items()) {
+      pb::DumpField& member = *record.add_scores();
+      decode(item.key(), member.mutable_name(), "");
+      member.set_value(item.value().is_string() ? item.value().get<std::string>()
+                                                : item.value().dump());
+    }
   } else if (name == "value") {
     if (record.has_value()) return "conflicts with the other value field";
     decode(json, record.mutable_value(), "must be a string");
   } else if (name == "key" || name == "bucket") {
     decode(json, name == "key" ? record.mutable_key() : data.mutable_bucket(), "must be a string");
   } else {
-    return "is unknown; use bucket, key, value, elements, fields, counter or expires_at";
+    return "is unknown; use bucket, key, value, elements, fields, scores, list, counter or "
+           "expires_at";
   }
   return problem;
 }

@@ -183,7 +183,7 @@ class Loader {
       }
       BucketLoad load{target_config(source), {}};
       load.records.add(data);
-      target_.check_ttl(load);  // the records of a pipe were not known earlier
+      if (!summary_) target_.check_ttl(load);  // the records of a pipe were not known earlier
       prepare_bucket(source);
       load_frame(type_of(source), std::move(data));
       state_.set_frames(frames);
@@ -207,9 +207,14 @@ class Loader {
           std::move(data);  // the interrupted run may have sent them
     } else {
       state_.set_has_counters_in_flight(has_counters);
-      if (has_counters) save_state();
-      load_records(client_, type, std::move(data), *state_.mutable_unverified_counters());
+      const bool may_have_lists = state_.has_lists_in_flight();
+      state_.set_has_lists_in_flight(
+          std::ranges::any_of(data.records(), &pb::DumpRecord::list_size));
+      if (has_counters || state_.has_lists_in_flight()) save_state();
+      load_records(client_, type, std::move(data), *state_.mutable_unverified_counters(),
+                   may_have_lists);
     }
+    state_.set_has_lists_in_flight(false);
     state_.set_has_counters_in_flight(false);
     env_.advance(bucket, items, done_per_million());
   }

@@ -76,6 +76,7 @@ void RecordTotals::add(const pb::DumpData& data) {
     bytes += record.ByteSizeLong();
     last_expiry_ms = std::max(last_expiry_ms, record.expires_at());
     has_permanent_keys = has_permanent_keys || record.expires_at() == 0;
+    has_lists = has_lists || !record.list().empty();
   }
 }
 
@@ -112,12 +113,14 @@ bool LoadTarget::is_empty(const pb::BucketConfig& bucket) {
   }
 }
 
-void LoadTarget::check_permissions(const pb::BucketConfig& bucket) const {
+void LoadTarget::check_permissions(const BucketLoad& load) const {
+  const pb::BucketConfig& bucket = load.config;
   const bool creates_bucket = !retained_bucket(bucket) || (options_.replace && is_redis(bucket));
   for (const Permission permission :
-       {Permission::kRead, Permission::kWrite, Permission::kBuckets}) {
+       {Permission::kRead, Permission::kWrite, Permission::kBuckets, Permission::kScript}) {
     if (client_.has_permission(permission, bucket.name()) ||
-        (permission == Permission::kBuckets && !creates_bucket))
+        (permission == Permission::kBuckets && !creates_bucket) ||
+        (permission == Permission::kScript && !load.records.has_lists))
       continue;
     const ClientError error = forbidden_error(permission, bucket.name());
     throw CommandError(kCliRejected, "FORBIDDEN",
@@ -126,17 +129,21 @@ void LoadTarget::check_permissions(const pb::BucketConfig& bucket) const {
   }
 }
 
-// Keys that were written before the bucket's TTL was lowered outlive that TTL.
+// Keys that were written before the bucket's TTL was lowered outlive that TTL. In a Redis database,
+// the TTL affects only keys without an expiration time, which predate it.
 void LoadTarget::extend_ttl(const BucketLoad& load) {
   const uint64_t now_ms = env_.wall_ms();
   const int64_t ttl = load.config.ttl_seconds();
-  if (!options_.use_bucket_ttl && ttl != 0 && !retained_bucket(load.config) &&
-      load.records.last_expiry_ms > now_ms + uint64_t(ttl) * 1000 + kClockToleranceMs)
+  if (options_.use_bucket_ttl || ttl == 0 || retained_bucket(load.config)) return;
+  if (is_redis(load.config)) {
+    if (load.records.has_permanent_keys) extended_ttls_[load.config.name()] = 0;
+  } else if (load.records.last_expiry_ms > now_ms + uint64_t(ttl) * 1000 + kClockToleranceMs) {
     extended_ttls_[load.config.name()] = int64_t((load.records.last_expiry_ms - now_ms) / 1000 + 1);
+  }
 }
 
 void LoadTarget::check_ttl(const BucketLoad& load) const {
-  if (options_.use_bucket_ttl || is_redis(load.config)) return;
+  if (options_.use_bucket_ttl) return;
   const auto extended = extended_ttls_.find(load.config.name());
   const int64_t ttl = extended != extended_ttls_.end()
                           ? extended->second
@@ -147,7 +154,7 @@ void LoadTarget::check_ttl(const BucketLoad& load) const {
   if (ttl != 0 && load.records.has_permanent_keys) {
     problem =
         fmt::format("a TTL of {} s, so keys that are permanent in the dump would expire", ttl);
-  } else if (load.records.last_expiry_ms > last_possible_ms) {
+  } else if (!is_redis(load.config) && load.records.last_expiry_ms > last_possible_ms) {
     problem =
         ttl == 0 ? "no TTL, so keys that expire in the dump would become permanent"
                  : fmt::format("a TTL of {} s, so keys would expire earlier than in the dump", ttl);
@@ -175,7 +182,7 @@ std::string LoadTarget::check_bucket(const pb::BucketConfig& bucket) {
 void LoadTarget::check_buckets(const std::vector<BucketLoad>& loads, const std::string& remedy) {
   std::vector<std::string> problems;
   for (const BucketLoad& load : loads) {
-    check_permissions(load.config);
+    check_permissions(load);
     if (const std::string problem = check_bucket(load.config); !problem.empty())
       problems.push_back(fmt::format("the bucket {} {}", load.config.name(), problem));
   }
@@ -311,9 +318,11 @@ void LoadTarget::recreate_bucket(const pb::BucketConfig& bucket) {
   if (const auto extended = extended_ttls_.find(bucket.name()); extended != extended_ttls_.end()) {
     config.set_ttl_seconds(extended->second);
     env_.warn(fmt::format(
-        "the bucket {0} gets a TTL of {1} s, because some keys outlive its TTL of {2} s; after the "
+        "the bucket {0} gets {1}, because some keys outlive its TTL of {2} s; after the "
         "load, run `vordb-cli bucket update {0} --ttl {2}`",
-        bucket.name(), extended->second, bucket.ttl_seconds()));
+        bucket.name(),
+        extended->second == 0 ? "no TTL" : fmt::format("a TTL of {} s", extended->second),
+        bucket.ttl_seconds()));
   }
   // The node's default TTL would apply otherwise.
   if (!config.has_ttl_seconds() && !options_.use_bucket_ttl) config.set_ttl_seconds(0);

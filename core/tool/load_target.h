@@ -26,6 +26,7 @@ struct RecordTotals {
   uint64_t bytes = 0;
   uint64_t last_expiry_ms = 0;
   bool has_permanent_keys = false;
+  bool has_lists = false;
 };
 
 struct BucketLoad {
@@ -67,7 +68,7 @@ class LoadTarget {
   // Returns the existing bucket's settings, or null if it is missing or gets those of `bucket`.
   const pb::BucketConfig* retained_bucket(const pb::BucketConfig& bucket) const;
   const pb::BucketConfig& effective_config(const pb::BucketConfig& bucket) const;
-  void check_permissions(const pb::BucketConfig& bucket) const;
+  void check_permissions(const BucketLoad& load) const;
   std::string check_bucket(const pb::BucketConfig& bucket);
   void extend_ttl(const BucketLoad& load);
   void check_replicas();

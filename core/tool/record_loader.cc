@@ -16,6 +16,10 @@
 namespace vordb {
 namespace {
 
+bool has_expired(const pb::DumpRecord& record, uint64_t now_ms) {
+  return record.expires_at() != 0 && record.expires_at() <= now_ms;
+}
+
 template <typename Body>
 Body* address(Body* body, const std::string& bucket, const pb::DumpRecord& record) {
   body->set_bucket(bucket);
@@ -135,14 +139,115 @@ void require_sole_writer(BulkClient& client, const pb::DumpData& data,
                      "Stop all other loads and clients that write to the bucket.");
 }
 
+void require_redis_write(const pb::Response& response, const std::string& bucket,
+                         const std::string& key) {
+  require_success(response, "write to the bucket " + bucket);
+  const std::string& reply = response.value().value();
+  if (!reply.starts_with('-')) return;
+  throw CommandError(kCliRejected, "CONFLICT",
+                     fmt::format("cannot write the key {} to the bucket {}: {}", key, bucket,
+                                 reply.substr(1, reply.find('\r') - 1)),
+                     "Stop all clients that write to the bucket.");
+}
+
+// A record of a list that has yet to be written completely.
+struct ListPart {
+  const pb::DumpRecord* record;
+  bool is_uncertain;  // the list may have another length than length()
+  size_t written = 0;
+
+  uint64_t length() const { return record->list_offset() + written; }
+};
+
+// Continues each uncertain part from the length of its list. The second read follows the first
+// after a timeout, as in verify_counters(). Returns false if a replica did not respond.
+bool read_list_lengths(BulkClient& client, const std::string& bucket,
+                       std::vector<ListPart>& parts) {
+  std::vector<pb::Request> requests;
+  std::vector<ListPart*> read;
+  for (ListPart& part : parts) {
+    if (!part.is_uncertain) continue;
+    read.push_back(&part);
+    requests.push_back(redis_request(bucket, part.record->key(), {"LLEN", ""}));
+    requests.back().mutable_redis()->set_all_replicas(true);
+  }
+  if (read.empty()) return true;
+  std::vector<uint64_t> lengths(read.size());
+  bool is_complete = true;
+  const auto take = [&](size_t index, const pb::Response& response) {
+    require_redis_write(response, bucket, read[index]->record->key());
+    is_complete = is_complete && response.missing_replicas().empty();
+    lengths[index] = std::stoull(response.value().value().substr(1));
+  };
+  client.run(requests, take);
+  if (!is_complete) return false;
+  client.wait_for_requests_in_flight();
+  client.run(requests, take);
+  for (size_t i = 0; is_complete && i < read.size(); ++i) {
+    if (lengths[i] > read[i]->length()) read[i]->written += lengths[i] - read[i]->length();
+    read[i]->is_uncertain = false;
+  }
+  return is_complete;
+}
+
+// Sends the next request of each list. Returns true if any has succeeded.
+bool append_to_lists(BulkClient& client, const std::string& bucket, std::vector<ListPart>& parts) {
+  std::vector<pb::Request> requests;
+  std::vector<std::pair<ListPart*, size_t>> sent;  // each part, and `written` after its request
+  for (ListPart& part : parts) {
+    if (!sent.empty() && sent.back().first->record->key() == part.record->key()) continue;
+    requests.push_back(
+        next_redis_write(bucket, *part.record, sent.emplace_back(&part, part.written).second));
+  }
+  bool has_progress = false;
+  const auto take = [&](size_t index, const pb::Response& response) {
+    const auto [part, written] = sent[index];
+    if (response.error().outcome() != pb::UNKNOWN)
+      require_redis_write(response, bucket, part->record->key());
+    part->is_uncertain =
+        !response.value().value().starts_with(fmt::format(":{}\r", part->length()));
+    if (!part->is_uncertain) part->written = written;
+    has_progress |= !part->is_uncertain;
+  };
+  client.run(requests, take, BulkClient::OnUnknown::kReport);
+  return has_progress;
+}
+
+void load_lists(BulkClient& client, const std::string& bucket, std::vector<ListPart> parts) {
+  ToolEnv& env = client.env();
+  for (uint64_t progress_ms = env.steady_ms(); !parts.empty();) {
+    const auto remove_finished = [&, now_ms = env.wall_ms()] {
+      return std::erase_if(parts, [&](const ListPart& part) {
+               return part.written >= item_count(*part.record) || has_expired(*part.record, now_ms);
+             }) != 0;
+    };
+    const bool is_read = read_list_lengths(client, bucket, parts);
+    bool has_progress = remove_finished();
+    if (is_read) has_progress |= append_to_lists(client, bucket, parts);
+    remove_finished();
+    if (has_progress) {
+      progress_ms = env.steady_ms();
+    } else if (env.steady_ms() - progress_ms >= 1000 * client.retry_seconds()) {
+      throw CommandError(
+          kCliUnknown, "UNVERIFIED",
+          fmt::format("cannot continue the list {} in the bucket {}, because a replica is "
+                      "unreachable or the list has lost elements",
+                      parts[0].record->key(), bucket),
+          "Restart or remove any node that `vordb-cli cluster members` shows as down, and stop "
+          "all clients that write to the bucket.");
+    } else {
+      env.sleep_ms(500);
+    }
+  }
+}
+
 }  // namespace
 
 size_t erase_expired(pb::DumpData& data, uint64_t now_ms) {
   auto& records = *data.mutable_records();
   const auto end =
-      std::remove_if(records.begin(), records.end(), [&](const pb::DumpRecord& record) {
-        return record.expires_at() != 0 && record.expires_at() <= now_ms;
-      });
+      std::remove_if(records.begin(), records.end(),
+                     [&](const pb::DumpRecord& record) { return has_expired(record, now_ms); });
   const auto count = size_t(records.end() - end);
   records.erase(end, records.end());
   return count;
@@ -155,7 +260,7 @@ size_t counter_count(const UnverifiedCounters& unverified) {
 }
 
 void load_records(BulkClient& client, BucketType type, pb::DumpData&& data,
-                  UnverifiedCounters& unverified) {
+                  UnverifiedCounters& unverified, bool may_have_lists) {
   if (data.records().empty()) return;
   if (data.records(0).has_counter()) {
     pb::DumpData unknown =
@@ -165,9 +270,15 @@ void load_records(BulkClient& client, BucketType type, pb::DumpData&& data,
     return;
   }
   std::vector<pb::Request> requests;
+  std::vector<ListPart> lists;
   for (pb::DumpRecord& record : *data.mutable_records()) {
+    if (!record.list().empty()) {
+      lists.push_back({&record, may_have_lists});
+      continue;
+    }
     if (type == BucketType::kRedis) {
-      append_redis_writes(data.bucket(), record, requests);
+      for (size_t next = 0; next < item_count(record);)
+        requests.push_back(next_redis_write(data.bucket(), record, next));
       continue;
     }
     append_set_additions(data.bucket(), record, requests);
@@ -175,17 +286,10 @@ void load_records(BulkClient& client, BucketType type, pb::DumpData&& data,
       address(requests.emplace_back().mutable_put(), data.bucket(), record)
           ->set_value(std::move(*record.mutable_value()));
   }
-  const std::string action = "write to the bucket " + data.bucket();
   client.run(requests, [&](size_t index, const pb::Response& response) {
-    require_success(response, action);
-    if (const std::string& reply = response.value().value(); reply.starts_with('-')) {
-      throw CommandError(
-          kCliRejected, "CONFLICT",
-          fmt::format("cannot write the key {} to the bucket {}: {}", requests[index].redis().key(),
-                      data.bucket(), reply.substr(1, reply.find('\r') - 1)),
-          "Stop all clients that write to the bucket.");
-    }
+    require_redis_write(response, data.bucket(), requests[index].redis().key());
   });
+  load_lists(client, data.bucket(), std::move(lists));
 }
 
 // A replica that was paused or cut off may apply an update as soon as it returns. The values are

@@ -22,7 +22,18 @@ void require_type(const redisReply& reply, int type) {
     fail_reply(reply.type == REDIS_REPLY_ERROR ? reply_text(reply) : "it has the wrong type");
 }
 
+constexpr std::string_view kAppendScript =
+    "local n = redis.call('LLEN', KEYS[1]) "
+    "if n == tonumber(ARGV[1]) then redis.call('RPUSH', KEYS[1], unpack(ARGV, 2)) end return n";
+
 }  // namespace
+
+const CollectionType* find_collection_type(std::string_view name) {
+  for (const CollectionType* type : {&kRedisSet, &kRedisHash, &kRedisSortedSet, &kRedisList}) {
+    if (type->name == name) return type;
+  }
+  return nullptr;
+}
 
 bool is_type_mismatch(const redisReply& reply) {
   return reply.type == REDIS_REPLY_ERROR && reply_text(reply).starts_with("WRONGTYPE");
@@ -57,6 +68,15 @@ ScanPage::ScanPage(const redisReply& reply) {
   items = reply_strings(*reply.element[1]);
 }
 
+ScanPage::ScanPage(const CollectionType& type, const std::vector<RedisReply>& replies) {
+  if (type != kRedisList) {
+    *this = ScanPage(*replies[0]);
+    return;
+  }
+  cursor = replies.size() > 1 ? redis::encode_command(reply_strings(*replies[1])) : "0";
+  items = reply_strings(*replies[0]);
+}
+
 void RedisCall::add(std::initializer_list<std::string_view> arguments) {
   redis::append_command({arguments.begin(), arguments.size()}, &commands);
   ++count;
@@ -64,8 +84,13 @@ void RedisCall::add(std::initializer_list<std::string_view> arguments) {
 
 RedisCall RedisKeyReader::Collection::scan(const std::string& cursor) const {
   RedisCall call{header.key(), {}};
-  call.add(
-      {is_hash ? "HSCAN" : "SSCAN", header.key(), cursor, "COUNT", std::to_string(kMaxFrameItems)});
+  if (type == kRedisList) {
+    // Pages by index would take quadratic time, and shift with each pop.
+    call.commands = cursor == "0" ? redis::encode_command({&redis::kResumeCommand, 1}) : cursor;
+    call.add({type.page_command, "", "0", "-1"});
+  } else {
+    call.add({type.page_command, "", cursor, "COUNT", std::to_string(kMaxFrameItems)});
+  }
   return call;
 }
 
@@ -78,7 +103,7 @@ size_t RedisKeyReader::read(const std::vector<std::string>& keys) {
   std::vector<size_t> large;
   run(calls, [&](size_t index, const std::vector<RedisReply>& replies) {
     if (!validate_scan_reply(collections[index], *replies[0])) return;
-    if (const ScanPage page(*replies[0]); !page.is_last()) {
+    if (const ScanPage page(collections[index].type, replies); !page.is_last()) {
       large.push_back(index);  // read again below, so that its records are consecutive
     } else if (!page.items.empty()) {
       consume_page(collections[index], page);
@@ -113,8 +138,8 @@ size_t RedisKeyReader::read_headers(const std::vector<std::string>& keys,
       record.set_value(std::string(reply_text(*replies[2])));
       consume_record(std::move(record));
       ++strings;
-    } else if (type == "set" || type == "hash") {
-      collections->push_back({std::move(record), type == "hash"});
+    } else if (const CollectionType* collection = find_collection_type(type)) {
+      collections->push_back({std::move(record), *collection});
     } else {
       skip_key(keys[index], kChangedType);
     }
@@ -128,7 +153,7 @@ bool RedisKeyReader::validate_scan_reply(const Collection& collection, const red
 }
 
 void RedisKeyReader::consume_page(const Collection& collection, const ScanPage& page) {
-  consume_record(collection_record(collection.header, collection.is_hash, page.items));
+  consume_record(collection_record(collection.header, collection.type, page.items));
 }
 
 bool RedisKeyReader::read_large_collection(const Collection& collection) {
@@ -140,7 +165,7 @@ bool RedisKeyReader::read_large_collection(const Collection& collection) {
         [&](size_t, const std::vector<RedisReply>& replies) {
           has_failed = !validate_scan_reply(collection, *replies[0]);
           if (has_failed) return;
-          const ScanPage page(*replies[0]);
+          const ScanPage page(collection.type, replies);
           cursor = page.cursor;
           has_members |= !page.items.empty();
           if (!page.items.empty()) consume_page(collection, page);
@@ -149,17 +174,17 @@ bool RedisKeyReader::read_large_collection(const Collection& collection) {
   return has_members && !has_failed;
 }
 
-pb::DumpRecord collection_record(const pb::DumpRecord& header, bool is_hash,
+pb::DumpRecord collection_record(const pb::DumpRecord& header, const CollectionType& type,
                                  const std::vector<std::string_view>& items) {
   pb::DumpRecord record = header;
-  if (is_hash && items.size() % 2 != 0) fail_reply("a field has no value");
+  if (items.size() % type.strings_per_item != 0) fail_reply("a field has no value");
   for (size_t i = 0; i < items.size(); ++i) {
-    if (is_hash) {
-      pb::DumpField& field = *record.add_fields();
+    if (type.strings_per_item == 2) {
+      pb::DumpField& field = type == kRedisHash ? *record.add_fields() : *record.add_scores();
       field.set_name(std::string(items[i]));
       field.set_value(std::string(items[++i]));
     } else {
-      record.add_elements(std::string(items[i]));
+      *(type == kRedisList ? record.add_list() : record.add_elements()) = items[i];
     }
   }
   return record;
@@ -178,6 +203,10 @@ std::string check_redis_size_limits(const pb::DumpRecord& record) {
     check("a field name", field.name(), redis::kMaxMemberBytes);
     check("a value", field.value(), redis::kMaxValueBytes);
   }
+  for (const pb::DumpField& member : record.scores())
+    check("a member", member.name(), redis::kMaxMemberBytes);
+  for (const std::string& element : record.list())
+    check("an element", element, redis::kMaxValueBytes);
   return problem;
 }
 
@@ -196,32 +225,40 @@ pb::Request redis_request(const std::string& bucket, const std::string& key,
   return redis_request(bucket, call);
 }
 
-void append_redis_writes(const std::string& bucket, const pb::DumpRecord& record,
-                         std::vector<pb::Request>& requests) {
+pb::Request next_redis_write(const std::string& bucket, const pb::DumpRecord& record,
+                             size_t& next) {
   const std::string deadline = std::to_string(record.expires_at());
   const bool expires = record.expires_at() != 0;
   if (record.has_value()) {
-    requests.push_back(
-        expires ? redis_request(bucket, record.key(), {"SET", "", record.value(), "PXAT", deadline})
-                : redis_request(bucket, record.key(), {"SET", "", record.value()}));
-    return;
+    ++next;
+    return expires
+               ? redis_request(bucket, record.key(), {"SET", "", record.value(), "PXAT", deadline})
+               : redis_request(bucket, record.key(), {"SET", "", record.value()});
   }
-  // Each chunk sets the expiration time, so that an interrupted load leaves no key without one.
-  const bool is_hash = !record.fields().empty();
-  for (int next = 0; size_t(next) < item_count(record);) {
-    std::vector<std::string_view> arguments = {is_hash ? "HSET" : "SADD", ""};
-    const int end = int(std::min(item_count(record), size_t(next) + redis::kMaxProgramMembers - 1));
-    for (size_t bytes = 0; next < end; ++next) {
-      const std::string& name = is_hash ? record.fields(next).name() : record.elements(next);
-      bytes += name.size() + (is_hash ? record.fields(next).value().size() : 0);
-      if (bytes > kMaxFrameDataBytes && arguments.size() > 2) break;
-      arguments.push_back(name);
-      if (is_hash) arguments.push_back(record.fields(next).value());
-    }
-    RedisCall call{record.key(), redis::encode_command(arguments)};
-    if (expires) call.add({"PEXPIREAT", "", deadline});
-    requests.push_back(redis_request(bucket, call));
+  const bool is_hash = !record.fields().empty(), has_scores = !record.scores().empty();
+  const std::string length = std::to_string(record.list_offset() + next);
+  std::vector<std::string_view> arguments = {is_hash ? "HSET" : has_scores ? "ZADD" : "SADD", ""};
+  if (!record.list().empty()) arguments = {"EVAL", kAppendScript, "1", "", length};
+  const size_t first = next,
+               end = std::min(item_count(record), next + redis::kMaxProgramMembers - 1);
+  for (size_t bytes = 0; next < end; ++next) {
+    const int i = int(next);
+    const pb::DumpField* pair = is_hash      ? &record.fields(i)
+                                : has_scores ? &record.scores(i)
+                                             : nullptr;
+    const std::string& name = pair                    ? pair->name()
+                              : record.list().empty() ? record.elements(i)
+                                                      : record.list(i);
+    bytes += name.size() + (pair ? pair->value().size() : 0);
+    if (bytes > kMaxFrameDataBytes && next > first) break;
+    if (has_scores) arguments.push_back(pair->value());
+    arguments.push_back(name);
+    if (is_hash) arguments.push_back(pair->value());
   }
+  RedisCall call{record.key(), redis::encode_command(arguments)};
+  // Each request sets the expiration time, so that an interrupted load leaves no key without one.
+  if (expires) call.add({"PEXPIREAT", "", deadline});
+  return redis_request(bucket, call);
 }
 
 }  // namespace vordb

@@ -41,10 +41,27 @@ class RedisReplyParser {
   std::unique_ptr<redisReader, FreeRedisObject> reader_{redisReaderCreate()};
 };
 
-// One page of results from SCAN, SSCAN or HSCAN. `items` points into the reply, which must outlive
-// it.
+// A type of Redis key other than the string, and its commands.
+struct CollectionType {
+  std::string_view name;  // as TYPE reports it
+  std::string_view size_command;
+  std::string_view page_command;
+  size_t strings_per_item;  // in a reply
+  bool operator==(const CollectionType&) const = default;
+};
+inline constexpr CollectionType kRedisSet{"set", "SCARD", "SSCAN", 1};
+inline constexpr CollectionType kRedisHash{"hash", "HLEN", "HSCAN", 2};
+inline constexpr CollectionType kRedisSortedSet{"zset", "ZCARD", "ZSCAN", 2};
+inline constexpr CollectionType kRedisList{"list", "LLEN", "LRANGE", 1};
+// Returns null for a string or an unsupported type.
+const CollectionType* find_collection_type(std::string_view name);
+
+// One page of results from SCAN or a similar command. `items` points into the reply, which must
+// outlive it.
 struct ScanPage {
   explicit ScanPage(const redisReply& reply);
+  // For a page of a list, the cursor is the encoded `resume` command (commands/route.h).
+  ScanPage(const CollectionType& type, const std::vector<RedisReply>& replies);
   bool is_last() const { return cursor == "0"; }
 
   std::string cursor;
@@ -57,7 +74,7 @@ struct RedisCall {
 
   std::string key;
   std::string commands;    // in RESP form
-  size_t count = 0;        // the number of commands
+  size_t count = 0;        // the number of commands, without `resume`
   size_t reply_bytes = 0;  // the expected size of the data in the replies
 };
 
@@ -82,10 +99,10 @@ class RedisKeyReader {
   virtual void skip_key(const std::string& key, const std::string& reason) = 0;
 
  private:
-  // A set or hash whose contents have yet to be read.
+  // A key whose contents have yet to be read.
   struct Collection {
     pb::DumpRecord header;  // the key and its expiration time
-    bool is_hash = false;
+    CollectionType type;
     RedisCall scan(const std::string& cursor) const;
   };
 
@@ -95,17 +112,19 @@ class RedisKeyReader {
   bool read_large_collection(const Collection& collection);
 };
 
-// Returns `header` with the elements of a set, or with the alternating fields and values of a hash.
-pb::DumpRecord collection_record(const pb::DumpRecord& header, bool is_hash,
+// Returns `header` with the items of a reply, in which names alternate with any values or scores.
+pb::DumpRecord collection_record(const pb::DumpRecord& header, const CollectionType& type,
                                  const std::vector<std::string_view>& items);
 
 // If the record exceeds a VorDB size limit, returns a `reason` for skip_key(). Otherwise returns
 // an empty string.
 std::string check_redis_size_limits(const pb::DumpRecord& record);
 
-// Appends the requests that write a record. They may be repeated, and may run in any order.
-void append_redis_writes(const std::string& bucket, const pb::DumpRecord& record,
-                         std::vector<pb::Request>& requests);
+// Returns the request that writes the record's items from the index `next` on, and advances `next`
+// past those that fit. Except for lists, such requests may be repeated, and may run in any order.
+// The request for a list replies with its previous length, and appends only if that is
+// `record.list_offset() + next`.
+pb::Request next_redis_write(const std::string& bucket, const pb::DumpRecord& record, size_t& next);
 
 // Wrap Redis commands in a binary protocol request. The request carries the key, so the
 // server ignores the key argument of each command.

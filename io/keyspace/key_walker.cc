@@ -94,14 +94,14 @@ void KeyWalker::walk(uint64_t max_key_entries, absl::FunctionRef<bool(const KeyS
     KeyPresence presence(bucket_, now_ms);
     position_ =
         vnode::record_key(placement_, vnode::Table::kEntries, vnode::key_end(bucket_.id, key.key));
-    for (; has_entry() && name.key == key.key; it->Next()) {
-      if (key.entries == max_key_entries || key.bytes >= kMaxWalkedKeyBytes) {
+    for (uint64_t records = 0; has_entry() && name.key == key.key; it->Next()) {
+      if (records++ == max_key_entries || key.bytes >= kMaxWalkedKeyBytes) {
         key.is_exact = false;
         key.bytes += approximate(it->key().ToStringView(), position_);
         it->Seek(position_);
         break;
       }
-      ++key.entries;
+      key.entries += !name.subkey.starts_with(crdt::kScoreIndexTag);
       key.bytes += it->key().size() + it->value().size();
       presence.add(name.subkey, it->key().ToStringView(), it->value().ToStringView());
     }

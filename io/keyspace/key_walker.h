@@ -16,7 +16,7 @@ class RocksStore;
 
 struct KeySize {
   std::string key;       // as stored
-  uint64_t entries = 0;  // the records that were read
+  uint64_t entries = 0;  // the records that were read, except those of a score index
   uint64_t bytes = 0;    // before compression
   bool is_exact = true;  // false if the size of the remaining entries is RocksDB's estimate
   bool exists = false;   // false if it is deleted or has expired

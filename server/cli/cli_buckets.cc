@@ -200,7 +200,8 @@ void declare_update(CLI::App& bucket, Cli& cli) {
         ->check(CLI::Range(int64_t{0}, max));
   };
   add_number("--ttl", "ttl_seconds", 3153600000,
-             "Set the TTL of later writes in seconds; it cannot change from or to 0");
+             "Set the TTL of later writes in seconds; only that of a Redis database can change "
+             "from or to 0");
   CLI::Option* w = add_number("--w", "write_quorum", 9, "Set the write quorum");
   CLI::Option* r = add_number("--r", "read_quorum", 9, "Set the read quorum");
   command
@@ -236,7 +237,8 @@ void declare_create(CLI::App& bucket, Cli& cli) {
       ->add_option_function<int64_t>(
           "--ttl", [config](int64_t v) { config->set_ttl_seconds(v); },
           "Expire keys this many seconds after their last update; 0 = never; default: the node's "
-          "default_ttl_seconds")
+          "default_ttl_seconds. In a Redis database, it applies to keys that are written without a "
+          "TTL, and the default is 0")
       ->check(CLI::Range(int64_t{0}, int64_t{3153600000}));
   command
       ->add_option_function<int64_t>(

@@ -10,6 +10,7 @@
 #include <ostream>
 #include <utility>
 
+#include "absl/container/flat_hash_set.h"
 #include "absl/strings/escaping.h"
 #include "core/api/redis_database.h"
 #include "core/tool/command_error.h"
@@ -17,6 +18,7 @@
 #include "core/tool/load_target.h"
 #include "core/tool/record_loader.h"
 #include "core/tool/redis_records.h"
+#include "core/types/redis/commands/program.h"
 #include "core/types/redis/data/key_layout.h"
 #include "io/access/secret_file.h"
 #include "io/node/system_clock.h"
@@ -30,6 +32,7 @@ namespace {
 
 constexpr size_t kMaxReportedKeys = 100;
 constexpr uint64_t kItemOverheadBytes = 32;  // in a reply
+constexpr const char* kKeptChanging = "kept changing while being read";
 
 struct ImportArguments : TransferOptions, LoadOptions {
   std::string url;
@@ -45,17 +48,17 @@ class PageSizer {
   explicit PageSizer(uint64_t item_bytes)
       : estimate_(item_bytes), max_count_(item_bytes == 0 ? 1 : kMaxFrameItems) {}
 
-  std::string next_count(uint64_t page_bytes) {
+  uint64_t next_count(uint64_t page_bytes) {
     const uint64_t item_bytes = std::max({estimate_, bytes_ / items_, kItemOverheadBytes});
     // A scan may return more than COUNT items.
     const uint64_t count = std::clamp<uint64_t>(page_bytes / 2 / item_bytes, 1, max_count_);
     max_count_ = std::min<uint64_t>(2 * count, kMaxFrameItems);
-    return std::to_string(count);
+    return count;
   }
 
-  void add(const ScanPage& page, size_t strings_per_item) {
-    for (const std::string_view text : page.items) bytes_ += text.size() + kItemOverheadBytes;
-    items_ += page.items.size() / strings_per_item;
+  void add(const std::vector<std::string_view>& items, size_t strings_per_item) {
+    for (const std::string_view text : items) bytes_ += text.size() + kItemOverheadBytes;
+    items_ += items.size() / strings_per_item;
   }
 
  private:
@@ -67,19 +70,19 @@ class PageSizer {
 
 // A key whose contents have yet to be read.
 struct SourceKey {
-  enum class Type : uint8_t { kString, kSet, kHash };
-
-  pb::DumpRecord header;  // the key and its expiration time
-  Type type = Type::kString;
+  pb::DumpRecord header;                 // the key and its expiration time
+  const CollectionType* type = nullptr;  // null for a string
   uint64_t items = 1;
-  std::optional<uint64_t> bytes = {};  // an estimate for a set or hash
+  std::optional<uint64_t> bytes = {};  // an estimate, except for a string
 
   const std::string& name() const { return header.key(); }
-  bool is_string() const { return type == Type::kString; }
-  bool is_hash() const { return type == Type::kHash; }
-  const char* size_command() const { return is_string() ? "STRLEN" : is_hash() ? "HLEN" : "SCARD"; }
-  const char* read_command() const {
-    return is_string() ? "GET" : is_hash() ? "HGETALL" : "SMEMBERS";
+  bool is_string() const { return !type; }
+  std::string_view size_command() const { return type ? type->size_command : "STRLEN"; }
+  // Reads the whole key.
+  std::vector<std::string_view> read_command() const {
+    if (type == &kRedisList) return {"LRANGE", name(), "0", "-1"};
+    if (type == &kRedisSortedSet) return {"ZRANGE", name(), "0", "-1", "WITHSCORES"};
+    return {is_string() ? "GET" : type == &kRedisHash ? "HGETALL" : "SMEMBERS", name()};
   }
 };
 
@@ -98,8 +101,13 @@ class RedisImporter {
     bucket.set_name(arguments_.into);
     bucket.set_type(to_string(BucketType::kRedis));
     check_source();
-    target_.check_buckets({{bucket, {}}},
+    target_.check_buckets({{bucket, {.has_lists = true}}},
                           "--replace deletes existing data, and --into selects another bucket.");
+    for (const pb::BucketConfig& existing : client_.initial_buckets().buckets()) {
+      if (existing.name() == bucket.name() && existing.ttl_seconds() != 0)
+        env_.warn(fmt::format("keys without a TTL will get the TTL of the bucket {}, which is {} s",
+                              bucket.name(), existing.ttl_seconds()));
+    }
     if (arguments_.replace) require_importable_key();
     target_.confirm_replacement({{bucket, {}}}, {},
                                 fmt::format("Redis has {} keys.", source_keys_));
@@ -154,7 +162,12 @@ class RedisImporter {
                                {"SSCAN", "", "0"},
                                {"HLEN", ""},
                                {"HGETALL", ""},
-                               {"HSCAN", "", "0"}});
+                               {"HSCAN", "", "0"},
+                               {"ZCARD", ""},
+                               {"ZRANGE", "", "0", "0"},
+                               {"ZSCAN", "", "0"},
+                               {"LLEN", ""},
+                               {"LRANGE", "", "0", "0"}});
     if (source_.has_expiring_fields())
       source_.check_permissions({{"HPTTL", "", "FIELDS", "1", ""}});
   }
@@ -171,8 +184,8 @@ class RedisImporter {
         kCliRejected, "SOURCE_ERROR",
         "no key of the Redis database can be imported, so --replace would only delete data" +
             (dry_run_problem_.empty() ? "" : "; for example, " + dry_run_problem_),
-        "Check the host and the database number in the URL. Only strings, sets and hashes are "
-        "imported.");
+        "Check the host and the database number in the URL. Streams and the types of modules are "
+        "not imported.");
   }
 
   void copy_pages() {
@@ -180,9 +193,10 @@ class RedisImporter {
     std::string cursor = "0";
     do {
       const RedisReply reply =
-          source_.call({"SCAN", cursor, "COUNT", sizer.next_count(source_.max_bytes_in_flight())});
+          source_.call({"SCAN", cursor, "COUNT",
+                        std::to_string(sizer.next_count(source_.max_bytes_in_flight()))});
       const ScanPage page(*reply);
-      sizer.add(page, 1);
+      sizer.add(page.items, 1);
       copy_contents(read_sizes(read_types(page.items)));
       if (!is_dry_run_) write_batch();
       source_.check();
@@ -204,13 +218,15 @@ class RedisImporter {
       const std::string_view type = reply_text(*replies[0]);
       const int64_t ttl_ms = replies[1]->integer;  // -1: none; -2: the key does not exist
       if (type == "none" || ttl_ms == -2) return;
-      if (type != "string" && type != "set" && type != "hash")
+      const CollectionType* const collection = find_collection_type(type);
+      if (type != "string" && !collection)
         return skip_key(std::string(names[index]),
                         fmt::format("has the unsupported type {}", type));
+      // SCAN may return a key twice, and two versions of a list cannot be combined.
+      if (collection == &kRedisList && !is_dry_run_ && !lists_.emplace(names[index]).second) return;
       SourceKey& key = keys.emplace_back();
       key.header.set_key(std::string(names[index]));
-      if (type != "string")
-        key.type = type == "set" ? SourceKey::Type::kSet : SourceKey::Type::kHash;
+      key.type = collection;
       if (ttl_ms >= 0)
         key.header.set_expires_at(
             std::min<uint64_t>(io::SystemClock().wall_ms() + uint64_t(ttl_ms), INT64_MAX));
@@ -253,17 +269,20 @@ class RedisImporter {
     std::vector<RedisCall> calls;
     for (const SourceKey& key : keys) {
       if (!key.bytes || *key.bytes > source_.max_bytes_in_flight() || key.items > kMaxFrameItems) {
-        imported_keys_ += key.is_string() ? copy_large_string(key) : copy_large_collection(key);
+        imported_keys_ += key.is_string()           ? copy_large_string(key)
+                          : key.type == &kRedisList ? copy_large_list(key)
+                                                    : copy_large_collection(key);
         continue;
       }
       small.push_back(&key);
-      calls.emplace_back().add({key.read_command(), key.name()});
-      calls.back().reply_bytes = *key.bytes;
+      calls.push_back({.commands = redis::encode_command(key.read_command()),
+                       .count = 1,
+                       .reply_bytes = *key.bytes});
     }
     source_.run(calls, [&](size_t index, const std::vector<RedisReply>& replies) {
       const SourceKey& key = *small[index];
       const redisReply& reply = *replies[0];
-      if (!check_reply(key, reply, key.read_command()) || reply.type == REDIS_REPLY_NIL) return;
+      if (!check_reply(key, reply, key.read_command()[0]) || reply.type == REDIS_REPLY_NIL) return;
       if (key.is_string()) {
         imported_keys_ += add_string(key, std::string(reply_text(reply)));
       } else if (reply.elements > 0) {
@@ -291,22 +310,46 @@ class RedisImporter {
       if (value == previous) return add_string(key, std::move(value));
       previous = std::move(value);
     }
-    skip_key(key.name(), "kept changing while being read");
+    skip_key(key.name(), kKeptChanging);
     return false;
   }
 
+  // A push or pop on the left shifts the indexes. Pages overlap by one element to detect this.
+  bool copy_large_list(SourceKey key) {
+    PageSizer sizer(key.bytes.value_or(0) / key.items);
+    for (std::optional<std::string> last;;) {
+      source_.check_periodically();
+      const uint64_t next = key.header.list_offset();
+      const uint64_t count = sizer.next_count(source_.max_bytes_in_flight());
+      const RedisReply reply =
+          source_.try_call({"LRANGE", key.name(), std::to_string(last ? next - 1 : 0),
+                            std::to_string(next + count - 1)});
+      if (!check_reply(key, *reply, "LRANGE")) return false;
+      std::vector<std::string_view> items = reply_strings(*reply);
+      if (last && (items.empty() || items[0] != *last))
+        return skip_key(key.name(), kKeptChanging), false;
+      if (last) items.erase(items.begin());
+      if (items.empty()) return last.has_value();
+      if (!add_members(key, items)) return false;
+      sizer.add(items, 1);
+      key.header.set_list_offset(next + items.size());
+      last = items.back();
+    }
+  }
+
   bool copy_large_collection(const SourceKey& key) {
-    const char* const command = key.is_hash() ? "HSCAN" : "SSCAN";
+    const std::string_view command = key.type->page_command;
     PageSizer sizer(key.bytes.value_or(0) / key.items);
     bool has_members = false;
     std::string cursor = "0";
     do {
       source_.check_periodically();
-      const RedisReply reply = source_.try_call(
-          {command, key.name(), cursor, "COUNT", sizer.next_count(source_.max_bytes_in_flight())});
+      const RedisReply reply =
+          source_.try_call({command, key.name(), cursor, "COUNT",
+                            std::to_string(sizer.next_count(source_.max_bytes_in_flight()))});
       if (!check_reply(key, *reply, command)) return false;
       const ScanPage page(*reply);
-      sizer.add(page, key.is_hash() ? 2 : 1);
+      sizer.add(page.items, key.type->strings_per_item);
       if (!page.items.empty() && !add_members(key, page.items)) return false;
       has_members = has_members || !page.items.empty();
       cursor = page.cursor;
@@ -328,8 +371,9 @@ class RedisImporter {
   }
 
   bool add_members(const SourceKey& key, const std::vector<std::string_view>& items) {
-    if (!add_record(collection_record(key.header, key.is_hash(), items))) return false;
-    if (key.is_hash() && source_.has_expiring_fields()) report_expiring_fields(key.name(), items);
+    if (!add_record(collection_record(key.header, *key.type, items))) return false;
+    if (key.type == &kRedisHash && source_.has_expiring_fields())
+      report_expiring_fields(key.name(), items);
     return true;
   }
 
@@ -426,6 +470,7 @@ class RedisImporter {
   size_t batch_items_ = 0;
   std::optional<std::string> last_taken_key_;
   std::optional<std::string> last_key_with_field_ttls_;
+  absl::flat_hash_set<std::string> lists_;  // that have been seen
   uint64_t keys_with_field_ttls_ = 0;
   uint64_t source_keys_ = 0;
   uint64_t imported_keys_ = 0;
@@ -462,8 +507,8 @@ int import_redis(Cli& cli, ImportArguments arguments) {
 
 void declare_import_redis_command(CLI::App& app, Cli& cli) {
   const auto arguments = std::make_shared<ImportArguments>();
-  CLI::App* const command = app.add_subcommand(
-      "import-redis", "Copy the strings, sets and hashes of a Redis database, with their TTLs");
+  CLI::App* const command =
+      app.add_subcommand("import-redis", "Copy the keys of a Redis database, with their TTLs");
   command
       ->add_option("url", arguments->url,
                    "redis://[[USER:]PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS")
