@@ -175,6 +175,8 @@ class StateGenerator {
         } else if (kind_ == crdt::EntryKind::kRedisMember) {
           dot.payload.hlc = Hlc{Draw::above(last.payload.hlc.word)};
           dot.payload.instance = Hlc{Draw::up_to(dot.payload.hlc.word)};
+          // A field's value, a score or a list element, which must stay with its dot.
+          dot.payload.value = std::string(1, char('a' + dots_.size()));
         } else if (crdt::is_redis(kind_)) {
           dot.payload = redis_header_payload(last.payload);
         }

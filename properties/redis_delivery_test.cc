@@ -41,6 +41,7 @@ struct History {
   void run(size_t replica, const std::string& commands) {
     now_ms += below(3);
     KeyState& state = replicas[replica];
+    state.has_all_members = true;
     Hlc& hlc = clocks[replica];
     hlc = std::max(Hlc::from_ms(now_ms), Hlc{hlc.word + 1});
     for (const KeyEntry& e : state.entries)
@@ -50,11 +51,13 @@ struct History {
     redis::KeyEditor editor(state);
     redis::KeyWriter writer(editor, no_base, dot, hlc);
     const std::string encoded = sim::encode_inline_commands(commands);
-    RC_ASSERT(redis::Program(encoded).run(state, &writer, {hlc.ms()}).has_value());
+    redis::RangeContext ranges;
+    const redis::RunContext context{.now_ms = hlc.ms(), .ranges = &ranges};
+    RC_ASSERT(redis::Program(encoded).run(state, &writer, context).has_value());
     hlc = writer.hlc();
     Delta& delta = deltas.emplace_back();
     for (const redis::KeyEditor::Change& change : editor.finish()) {
-      if (change.subkey != crdt::kSummarySubkey && state.find(change.subkey))
+      if (!crdt::is_derived(change.subkey) && state.find(change.subkey))
         delta.push_back({change.subkey, state.share(change.subkey)});
     }
     RC_LOG() << "replica " << replica << " at " << now_ms << ": " << commands << "\n";
@@ -76,6 +79,7 @@ struct History {
 
 // Describes the key before, between and after the expiration times of a history.
 std::string describe_views(const KeyState& state) {
+  RC_ASSERT(sim::describe_summary_mismatch(state) == "");
   std::string text;
   for (const uint64_t now_ms : {kStartMs, kStartMs + 20, kStartMs + 1000}) {
     const redis::KeyView key(state, now_ms);
@@ -87,7 +91,7 @@ std::string describe_views(const KeyState& state) {
           .append(redis::name_of(member))
           .append("=")
           .append(key.member(member)->text());
-    text += "; ";
+    text += sim::describe_ordered(state, now_ms) + "; ";
   }
   return text;
 }
@@ -115,7 +119,11 @@ TEST_CASE("redis: every order of delivery gives the same view") {
       {"SET k 1", "SET k 20", "SET k 300 PX 2", "SET k 4 PX 50", "INCR k", "INCRBY k 10",
        "APPEND k 5"},
       {"SADD k x", "SADD k y", "SADD k x y", "SREM k x"},
-      {"HSET k f 10", "HSET k f 20 g 1", "HINCRBY k f 1", "HINCRBY k f 2", "HDEL k f"}};
+      {"HSET k f 10", "HSET k f 20 g 1", "HINCRBY k f 1", "HINCRBY k f 2", "HDEL k f"},
+      {"LPUSH k a b", "RPUSH k a", "RPUSH k c d", "LPOP k", "RPOP k 2", "LSET k 0 s", "LSET k -1 t",
+       "LINSERT k BEFORE a i", "LREM k 0 a", "RPOPLPUSH k k"},
+      {"ZADD k 1 x", "ZADD k 2 x 2 y", "ZADD k 0 y", "ZINCRBY k 1 x", "ZREM k x", "ZPOPMIN k",
+       "ZREMRANGEBYSCORE k 2 3"}};
   const std::vector<std::string> generic = {"DEL k", "PEXPIRE k 2", "PEXPIRE k 50", "PERSIST k"};
   check_property("delivery order", [&] {
     History history;
@@ -139,8 +147,8 @@ TEST_CASE("redis: every order of delivery gives the same view") {
 }
 
 TEST_CASE("redis: a key that several replicas create expires as a whole") {
-  const std::vector<std::string> creations = {"INCR k", "SADD k x", "SADD k y", "HSET k f 1",
-                                              "HINCRBY k g 1"};
+  const std::vector<std::string> creations = {
+      "INCR k", "SADD k x", "SADD k y", "HSET k f 1", "HINCRBY k g 1", "RPUSH k a", "ZADD k 1 x"};
   check_property("one expiration time", [&] {
     History history;
     const size_t with_ttl = below(3);

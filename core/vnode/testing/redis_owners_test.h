@@ -20,7 +20,8 @@ namespace vordb::sim {
 struct RedisOwners {
   // Owners purge (remove) expired data without waiting for each other. Each step of a deletion or
   // purge covers `step_entries` entries.
-  explicit RedisOwners(uint64_t step_entries = 1000) : knobs(knobs_for(step_entries)) {
+  explicit RedisOwners(uint64_t step_entries = 1000, size_t cache_bytes = VnodeHarness::kCacheBytes)
+      : knobs(knobs_for(step_entries)), harness(/*nodes=*/3, cache_bytes, knobs) {
     for (const uint32_t node : kNodes) harness.apply_configuration(node);
     harness.quiesce(/*rounds=*/2);
   }
@@ -52,12 +53,15 @@ struct RedisOwners {
     harness.run_until_idle(node);
   }
 
-  // Describes the key as a read on `node` sees it, such as "5", "{x y} expiring", "{f=1}" or
-  // "absent".
+  // Describes the key as a read on `node` sees it, such as "5", "{x y} expiring", "{f=1}",
+  // "[a b]" (see describe_ordered()) or "absent".
   std::string shown(NodeNumber node) {
     const KeyState state = harness.redis_entries(node, bucket);
     const redis::KeyView key(state, harness.now_ms(node));
     if (!key.exists()) return "absent";
+    const char* const suffix = key.expires_at_ms() != 0 ? " expiring" : "";
+    if (const std::string rows = describe_ordered(state, harness.now_ms(node)); !rows.empty())
+      return rows + suffix;
     std::vector<std::string> members;
     for (const std::string_view member : key.members()) {
       members.emplace_back(redis::name_of(member));
@@ -68,7 +72,7 @@ struct RedisOwners {
     std::sort(members.begin(), members.end());
     return (key.string() ? std::string(key.string()->text())
                          : "{" + absl::StrJoin(members, " ") + "}") +
-           (key.expires_at_ms() != 0 ? " expiring" : "");
+           suffix;
   }
 
   // Replicates and collects garbage. Each round takes 3 s, and 2 s follow: 14 s by default.
@@ -100,7 +104,7 @@ struct RedisOwners {
   }
 
   Knobs knobs;
-  VnodeHarness harness{/*nodes=*/3, VnodeHarness::kCacheBytes, knobs};
+  VnodeHarness harness;
   BucketId bucket = harness.create_bucket(BucketType::kRedis);
 };
 

@@ -450,9 +450,11 @@ std::string VnodeHarness::divergence() {
     const MemoryDisk::Records& other = node->disk.records();
     const auto first_end = first.lower_bound({kDataFamily, end});
     const auto other_end = other.lower_bound({kDataFamily, end});
-    const auto [expected, actual] =
-        std::mismatch(first.lower_bound({kDataFamily, begin}), first_end,
-                      other.lower_bound({kDataFamily, begin}), other_end);
+    const auto [expected, actual] = std::mismatch(
+        first.lower_bound({kDataFamily, begin}), first_end, other.lower_bound({kDataFamily, begin}),
+        other_end, [](const auto& a, const auto& b) {
+          return a.first == b.first && are_replicas_equal(a.first.second, a.second, b.second);
+        });
     if (expected == first_end && actual == other_end) continue;
     const bool actual_first =
         expected == first_end || (actual != other_end && actual->first < expected->first);

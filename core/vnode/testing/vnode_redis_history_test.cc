@@ -3,7 +3,7 @@
 // seen, and checks that removed data never returns, that no other data is lost, and that the owners
 // converge. VORDB_REDIS_HISTORIES sets the number of seeds, and VORDB_REDIS_SEED the first one.
 //
-// A member is a set element or hash field, the summary is a local entry that counts them, and a
+// A member is an element or a hash field, the summary is a local entry that counts them, and a
 // subtotal is an entry with one replica's increments. An instance is one lifetime of the key. It is
 // obsolete, and its entries are hidden, once it was overwritten or has expired.
 #include <cstdlib>
@@ -31,10 +31,12 @@ struct RedisWrite {
 
 class RedisHistory {
  public:
-  // Steps of 1 to 3 entries make even this small key take several steps to delete.
+  // Steps of 1 to 3 entries make even this small key take several steps to delete. Without a
+  // cache, pops load only some rows, and rely on the gaps.
   explicit RedisHistory(uint64_t seed)
       : random_(seed),
-        owners_(/*step_entries=*/1 + seed % 3),
+        owners_(/*step_entries=*/1 + seed % 3, seed % 7 < 3 ? 0 : VnodeHarness::kCacheBytes),
+        family_(seed % 5),
         expires_(seed % 2 == 1),
         may_lose_disks_(seed % 4 != 0) {}
 
@@ -100,7 +102,7 @@ class RedisHistory {
     const KeyState state = harness().redis_entries(below(2) == 0 ? from : to, owners_.bucket);
     if (state.entries.empty()) return;
     const std::string& subkey = state.entries[below(state.entries.size())].subkey;
-    if (subkey != crdt::kSummarySubkey)
+    if (!crdt::is_derived(subkey))
       harness().begin_push(from, to, redis::stored_key("k"), owners_.bucket, subkey);
   }
 
@@ -143,6 +145,16 @@ class RedisHistory {
   }
 
   std::string random_command() {
+    static const char* const kOrdered[2][10] = {
+        {"LPUSH k a b", "RPUSH k c", "RPUSH k a d e", "LPOP k", "RPOP k 2", "LSET k 0 s",
+         "LINSERT k AFTER a i", "LREM k 1 a", "LTRIM k 1 -1", "RPOPLPUSH k k"},
+        {"ZADD k 1 x", "ZADD k 2 x 2 y", "ZADD k 0 z 3 w", "ZADD k GT 3 y", "ZADD k INCR 1 x",
+         "ZREM k x", "ZPOPMIN k", "ZPOPMAX k 2", "ZREMRANGEBYSCORE k 1 2",
+         "ZREMRANGEBYRANK k 1 1"}};
+    if (family_ < 2 && below(5) != 0) {
+      const uint64_t family = below(10) == 0 ? 1 - family_ : family_;
+      return kOrdered[family][below(std::size(kOrdered[0]))];
+    }
     static const char* const kCommands[] = {
         "SET k 1",         "DEL k",       "INCRBY k",    "INCRBY k",   "SADD k x",
         "SADD k y",        "SADD k z",    "SREM k x",    "HSET k f 1", "HSET k g 1",
@@ -240,6 +252,7 @@ class RedisHistory {
 
   std::mt19937_64 random_;
   RedisOwners owners_;
+  const uint64_t family_;      // 0: mostly lists; 1: mostly sorted sets; otherwise neither
   const bool expires_;         // whether the history uses TTLs that are short enough to pass
   const bool may_lose_disks_;  // false for some histories, so that they can check for lost data
   bool has_lost_disk_ = false;
