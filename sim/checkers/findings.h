@@ -83,6 +83,10 @@ enum class Property : uint8_t {
   kRedisLinearizable,
   kRedisNoDisruption,
   kRedisPublishOrder,
+  kRedisJobDelivery,
+  kRedisJobData,
+  kRedisWorkersWake,
+  kRedisWatchIsolation,
   kRedisSummaries,      // a Redis key's stored metadata agrees with its contents
   kFallbacksHaveCause,  // H4
   kPartitionsWritable,

@@ -156,11 +156,24 @@ const char* describe_property(Property property) {
              "back.";
     case Property::kRedisPublishOrder:
       return "A subscriber that stays connected receives each published message once and in order.";
+    case Property::kRedisJobDelivery:
+      return "An acknowledged job leaves its queue only through a pop or the loss of a disk, "
+             "and without a fallback or such a loss, it is popped only once.";
+    case Property::kRedisJobData:
+      return "A worker sees the data that the producer wrote before the push, unless that key has "
+             "had a fallback or lost a write with a disk.";
+    case Property::kRedisWorkersWake:
+      return "No worker stays blocked on a queue that has a job: for 400 ms before the first fault "
+             "or planned change, or for 3 s after recovery.";
+    case Property::kRedisWatchIsolation:
+      return "No increment under WATCH is lost, unless its key has had a fallback or lost a write "
+             "with a disk.";
     case Property::kRedisSequential:
       return "A Redis key behaves as on a single server if it has one client and W+R > N, and once "
              "its conflicts are merged.";
     case Property::kRedisSummaries:
-      return "A Redis key's stored summary and garbage collection time match its entries.";
+      return "A Redis key's summary, gaps, score index and garbage collection time match its "
+             "entries.";
     case Property::kFallbacksHaveCause:
       return "A node executes a Redis command as a fallback only if a fault has affected another "
              "node or the network.";

@@ -174,7 +174,7 @@ size_t RedisModel::transaction_members() const {
     const size_t position = command[0].starts_with("EVAL") ? 3 : 1;
     for (const RedisKeys& keys : states_) {
       const auto key = command.size() > position ? keys.find(command[position]) : keys.end();
-      if (key != keys.end()) most = std::max(most, key->second.members.size());
+      if (key != keys.end()) most = std::max(most, key->second.size());
     }
   }
   return most;
@@ -183,7 +183,7 @@ size_t RedisModel::transaction_members() const {
 size_t RedisModel::member_count() const {
   size_t count = 0;
   for (auto keys = states_.begin(); keys != states_.end() && count == 0; ++keys) {
-    for (const auto& [name, key] : *keys) count += key.members.size();
+    for (const auto& [name, key] : *keys) count += key.size();
   }
   return count;
 }
@@ -193,8 +193,9 @@ std::string RedisModel::describe() const {
   for (const RedisKeys& keys : states_) {
     text += text.empty() ? "{" : " or {";
     for (const auto& [name, key] : keys) {
-      absl::StrAppend(&text, name, ": ", key.type == RedisKey::Type::kSet ? "set" : "", "\"",
-                      key.text, "\"");
+      constexpr const char* kTypes[] = {"", "set", "hash", "list", "zset"};
+      absl::StrAppend(&text, name, ": ", kTypes[size_t(key.type)], "\"", key.text, "\"");
+      for (const std::string& element : key.elements) absl::StrAppend(&text, " ", element);
       for (const auto& [member, value] : key.members)
         absl::StrAppend(&text, " ", member, "=", value);
       if (key.expires_at.low != RedisTime::kNever)
@@ -207,22 +208,36 @@ std::string RedisModel::describe() const {
 }
 
 std::vector<RedisCommand> RedisModel::snapshot(const std::string& key) {
-  return {{"MULTI"},        {"TYPE", key},        {"GET", key}, {"SMEMBERS", key},
-          {"HGETALL", key}, {"PEXPIRETIME", key}, {"EXEC"}};
+  return {{"MULTI"},
+          {"TYPE", key},
+          {"GET", key},
+          {"SMEMBERS", key},
+          {"HGETALL", key},
+          {"LRANGE", key, "0", "-1"},
+          {"ZRANGE", key, "0", "-1", "WITHSCORES"},
+          {"PEXPIRETIME", key},
+          {"EXEC"}};
 }
 
 std::optional<RedisModel> RedisModel::from_snapshot(const std::string& key,
                                                     const RedisValue& reply) {
   if (reply.items.empty() || reply.items[0].type != '+') return std::nullopt;
   const std::string& type = reply.items[0].text;
-  RedisCommand create{type == "string" ? "SET" : type == "set" ? "SADD" : "HSET", key};
-  if (type == "string") create.push_back(reply.items[1].text);
-  for (const RedisValue& item : reply.items[type == "set" ? 2 : 3].items)
-    create.push_back(item.text);
+  // In the order of the reads in snapshot().
+  constexpr std::pair<const char*, const char*> kCreators[] = {
+      {"string", "SET"}, {"set", "SADD"}, {"hash", "HSET"}, {"list", "RPUSH"}, {"zset", "ZADD"}};
   RedisModel model;
-  if (type != "none") model.run(create, {}, nullptr);
-  if (reply.items[4].text[0] != '-')
-    model.run({"PEXPIREAT", key, reply.items[4].text}, {}, nullptr);
+  for (size_t i = 0; i < std::size(kCreators); ++i) {
+    if (type != kCreators[i].first) continue;
+    RedisCommand create{kCreators[i].second, key};
+    if (type == "string") create.push_back(reply.items[1].text);
+    for (const RedisValue& item : reply.items[i + 1].items) create.push_back(item.text);
+    // This puts each score before its member.
+    if (type == "zset") std::reverse(create.begin() + 2, create.end());
+    model.run(create, {}, nullptr);
+  }
+  if (reply.items.back().text[0] != '-')
+    model.run({"PEXPIREAT", key, reply.items.back().text}, {}, nullptr);
   return model;
 }
 

@@ -57,13 +57,15 @@ struct RedisTime {
 };
 
 struct RedisKey {
-  enum class Type : uint8_t { kString, kSet, kHash };
+  enum class Type : uint8_t { kString, kSet, kHash, kList, kSortedSet };
 
   Type type = Type::kString;
   std::string text = {};
-  std::map<std::string, std::string> members = {};  // a set has empty values
+  std::map<std::string, std::string> members = {};  // with values or scores, if any
   RedisTime expires_at = {RedisTime::kNever, RedisTime::kNever};
+  std::vector<std::string> elements = {};  // of a list
 
+  size_t size() const { return members.size() + elements.size(); }
   auto operator<=>(const RedisKey&) const = default;
 };
 using RedisKeys = std::map<std::string, RedisKey>;
@@ -83,7 +85,7 @@ class RedisModel {
                                     const RedisValue* reply);
   // Discards the open transaction, if any.
   void discard_transaction() { transaction_.reset(); }
-  // The number of members of the largest set or hash that the open transaction names first in a
+  // The number of members of the largest key that the open transaction names first in a
   // command.
   size_t transaction_members() const;
   size_t state_count() const { return states_.empty() ? SIZE_MAX : states_.size(); }

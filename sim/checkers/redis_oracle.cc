@@ -5,6 +5,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 
 namespace vordb::sim {
 
@@ -72,6 +73,10 @@ std::string RedisTally::next_update(int64_t amount) {
       return absl::StrCat("HINCRBY ", key_, " f ", amount, ";");
     case Kind::kSet:
       return absl::StrCat("SADD ", key_, " m", number, ";");
+    case Kind::kSortedSet:
+      return absl::StrCat("ZADD ", key_, " ", amount, " m", number, ";");
+    case Kind::kQueue:
+      return absl::StrCat("RPUSH ", key_, " m", number, ";");
     case Kind::kRenewed:
       if (number == 0) {
         short_ttl_set_ms_ = RedisTime::kNever;
@@ -93,13 +98,15 @@ bool RedisTally::is_near_expiry(RedisTime now) const {
 }
 
 std::string RedisTally::drain() const {
+  if (kind_ == Kind::kQueue) return absl::StrCat("MULTI;LPOP ", key_, " 3;EXEC");
   return absl::StrCat("MULTI;HKEYS ", key_, ";DEL ", key_, ";EXEC");
 }
 
 std::string RedisTally::audit() const {
-  constexpr const char* kReads[] = {"GET ", "HGET ", "SMEMBERS ", "HKEYS ", "HKEYS "};
-  std::string read = absl::StrCat(kReads[size_t(kind_)], key_, kind_ == Kind::kField ? " f" : "");
-  return kind_ == Kind::kSet ? absl::StrCat(read, ";KEYS ", key_) : read;
+  constexpr const char* kReads[kKinds] = {"GET &",         "HGET & f", "SMEMBERS &;KEYS &",
+                                          "ZRANGE & 0 -1", "HKEYS &",  "LRANGE & 0 -1",
+                                          "HKEYS &"};
+  return absl::StrReplaceAll(kReads[size_t(kind_)], {{"&", key_}});
 }
 
 void RedisTally::record(const RedisExchange& exchange, bool may_be_lost) {
@@ -117,7 +124,8 @@ void RedisTally::record(const RedisExchange& exchange, bool may_be_lost) {
 void RedisTally::record_update(const RedisCommand& command, bool is_certain) {
   int64_t amount = 0;
   if (kind_ >= Kind::kSet) {
-    (is_certain ? certain_members_ : possible_members_).insert(command[2]);
+    (is_certain ? certain_members_ : possible_members_)
+        .insert(command[kind_ == Kind::kSortedSet ? 3 : 2]);
   } else if (absl::SimpleAtoi(command.back(), &amount) && amount < 0) {
     (is_certain ? certain_decrements_ : possible_decrements_) -= amount;
   } else {
@@ -181,8 +189,11 @@ bool RedisTally::check(const RedisExchange& exchange, Findings& findings) const 
   const int64_t high = certain_increments_ - certain_decrements_ + possible_increments_;
   if (total < low || total > high)
     report(absl::StrCat(" has the total ", total, " instead of ", low, " to ", high));
-  std::set<std::string> seen = drained_members_;
-  for (const RedisValue& member : replies[0].items) seen.insert(member.text);
+  std::set<std::string> seen;
+  for (const RedisValue& member : replies[0].items) {
+    if (!seen.insert(member.text).second) report(" has the member " + member.text + " twice");
+  }
+  seen.insert(drained_members_.begin(), drained_members_.end());
   for (const std::string& member : certain_members_) {
     if (!seen.contains(member) && !has_unobserved_drain_)
       report(" has lost the acknowledged member " + member);

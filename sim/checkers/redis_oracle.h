@@ -40,17 +40,20 @@ bool check_private_keys(const RedisExchange& exchange, size_t max_members, Redis
 class RedisTally {
  public:
   enum class Kind : uint8_t {
-    kCounter,  // INCRBY
-    kField,    // HINCRBY of one field
-    kSet,      // SADD of new members
-    kDrained,  // HINCRBY of new fields, which transactions read and delete atomically
-    kRenewed,  // a session: HSET of a new field with a TTL, which is short only the first time
+    kCounter,    // INCRBY
+    kField,      // HINCRBY of one field
+    kSet,        // SADD of new members
+    kSortedSet,  // ZADD of new members
+    kDrained,    // HINCRBY of new fields, which transactions read and delete atomically
+    kQueue,      // RPUSH of new elements, which LPOP removes
+    kRenewed,    // a session: HSET of a new field with a TTL, which is short only the first time
   };
-  static constexpr size_t kKinds = 5;
+  static constexpr size_t kKinds = 7;
 
   RedisTally(std::string key, Kind kind) : key_(std::move(key)), kind_(kind) {}
 
   Kind kind() const { return kind_; }
+  bool is_drained() const { return kind_ == Kind::kDrained || kind_ == Kind::kQueue; }
   uint64_t update_count() const { return update_count_; }
   const std::string& key() const { return key_; }
   // False while an update could still be ordered before the one with the short TTL.

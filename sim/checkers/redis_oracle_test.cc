@@ -53,4 +53,18 @@ TEST_CASE("redis oracle: an acknowledged field is either drained or still presen
   CHECK_FALSE(passes("*2\r\n$2\r\nf1\r\n$2\r\nf2"));
 }
 
+TEST_CASE("redis oracle: an acknowledged push is either popped or present once") {
+  RedisTally tally("t", RedisTally::Kind::kQueue);
+  for (int i = 0; i < 2; ++i) tally.record(exchange(tally.next_update(1), {":1"}), false);
+  tally.record(exchange(tally.drain(), {"+OK", "+QUEUED", "*1\r\n*1\r\n$2\r\nm0"}), false);
+  const auto passes = [&](const std::string& elements) {
+    Findings findings;
+    return tally.check(exchange(tally.audit(), {elements}), findings) &&
+           findings.has_no_violations();
+  };
+  CHECK(passes("*1\r\n$2\r\nm1"));
+  CHECK_FALSE(passes("*0"));
+  CHECK_FALSE(passes("*2\r\n$2\r\nm1\r\n$2\r\nm1"));
+}
+
 }  // namespace vordb::sim::redis_oracle_test

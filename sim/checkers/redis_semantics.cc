@@ -14,6 +14,7 @@
 #include "core/env/clock.h"
 #include "core/types/redis/commands/command_table.h"
 #include "core/types/redis/script/script.h"
+#include "sim/checkers/redis_ordered_semantics.h"
 
 namespace vordb::sim {
 
@@ -27,30 +28,8 @@ namespace semantics {
 namespace {
 
 using Type = RedisKey::Type;
-using Members = std::map<std::string, std::string>;
 
 constexpr RedisTime kNoExpiry = {RedisTime::kNever, RedisTime::kNever};
-
-RedisValue ok() { return {'+', "OK"}; }
-RedisValue error(std::string code = "ERR") { return {'-', std::move(code)}; }
-RedisValue bulk(std::string text) { return {'$', std::move(text)}; }
-RedisValue array(size_t unordered_group = 0) { return {'*', "", {}, unordered_group}; }
-template <typename Number>
-RedisValue integer(Number value) {
-  return {':', std::to_string(int64_t(value))};
-}
-
-int64_t number(const std::string& text) { return parse_redis_integer(text).value_or(0); }
-
-bool is_any(const RedisCommand& command, std::initializer_list<std::string_view> names) {
-  return std::ranges::count(names, command[0]) != 0;
-}
-
-// Returns the position of an option, or 0.
-size_t find_option(const RedisCommand& command, std::string_view option) {
-  const auto found = std::find(command.begin() + 2, command.end(), option);
-  return found == command.end() ? 0 : size_t(found - command.begin());
-}
 
 // Decimal numbers are in units of 10^-17, which is the precision that Redis prints.
 constexpr int kDecimals = 17;
@@ -134,6 +113,16 @@ bool normalize_options(RedisCommand& command) {
   return true;
 }
 
+// The type on which a command works, unless it works on all.
+Type type_of(const RedisCommand& command) {
+  if (is_any(command, {"SADD", "SREM", "SISMEMBER", "SMISMEMBER", "SCARD", "SMEMBERS", "SSCAN",
+                       "SRANDMEMBER", "SPOP"}))
+    return Type::kSet;
+  const char initial = command[0][0];
+  if (initial == 'L' || initial == 'R') return Type::kList;
+  return initial == 'Z' ? Type::kSortedSet : initial == 'H' ? Type::kHash : Type::kString;
+}
+
 // A choice between alternatives that the bounds of the time or a random draw leave open.
 struct Choice {
   size_t taken = 0;
@@ -212,23 +201,57 @@ class Execution {
     if (is_any(command, {"DEL", "UNLINK", "EXISTS", "TOUCH", "MGET", "MSET", "MSETNX"}))
       return run_on_several_keys(command);
     if (command[0].starts_with("RENAME")) return rename(command);
+    if (is_any(command, {"BLMOVE", "BRPOPLPUSH"})) {
+      RedisCommand move(command.begin(), command.end() - 1);
+      move[0].erase(0, 1);
+      return run(move);
+    }
+    if (command[0][0] == 'B' || command[0].ends_with("MPOP")) return pop_from_first(command);
+    if (command[0] == "ZADD" && find_option(command, "NX") &&
+        (find_option(command, "GT") || find_option(command, "LT")))
+      return error();
     RedisKey* const key = find(command[1]);
-    constexpr const char* kTypeNames[] = {"string", "set", "hash"};
+    constexpr const char* kTypeNames[] = {"string", "set", "hash", "list", "zset"};
     if (command[0] == "TYPE") return {'+', key ? kTypeNames[size_t(key->type)] : "none"};
     if (command[0].ends_with("TTL") || command[0].ends_with("TIME")) return read_ttl(command, key);
     if (command[0] == "PERSIST")
       return integer(key && std::exchange(key->expires_at, kNoExpiry) != kNoExpiry);
     if (command[0].find("EXPIRE") <= 1) return integer(key && expire(command, *key));
     if (is_any(command, {"SET", "SETNX", "SETEX", "PSETEX", "GETSET"})) return set(command, key);
-    const bool is_set = is_any(command, {"SADD", "SREM", "SISMEMBER", "SMISMEMBER", "SCARD",
-                                         "SMEMBERS", "SSCAN", "SRANDMEMBER", "SPOP"});
-    const Type type = is_set ? Type::kSet : command[0][0] == 'H' ? Type::kHash : Type::kString;
+    const Type type = type_of(command);
     if (key && key->type != type) return error("WRONGTYPE");
     if (type == Type::kString) return run_on_string(command, key);
-    Members& members = keys_.try_emplace(command[1], RedisKey{type}).first->second.members;
-    RedisValue reply = run_on_members(command, members);
-    if (members.empty()) keys_.erase(command[1]);
+    RedisKey& stored = keys_.try_emplace(command[1], RedisKey{type}).first->second;
+    RedisValue reply = type == Type::kList ? run_on_list(command, stored.elements)
+                                           : run_on_members(command, stored.members);
+    if (stored.size() == 0) keys_.erase(command[1]);
     return reply;
+  }
+
+  // Handles LMPOP, ZMPOP and the blocking pops, which must be in a transaction and so never wait.
+  RedisValue pop_from_first(const RedisCommand& command) {
+    const bool blocks = command[0][0] == 'B';
+    const bool has_count = command[0].ends_with("MPOP");
+    const size_t first = has_count ? 2 + size_t{blocks} : 1;
+    const size_t end = has_count ? first + size_t(number(command[first - 1])) : command.size() - 1;
+    RedisCommand pop = {command[0].substr(blocks), ""};
+    if (has_count) {
+      pop[0] = pop[0] == "ZMPOP" ? "ZPOP" + command[end] : command[end][0] + std::string("POP");
+      pop.push_back(find_option(command, "COUNT") ? command.back() : "1");
+    }
+    for (size_t i = first; i < end; ++i) {
+      pop[1] = command[i];
+      RedisValue popped = run_part(pop);
+      if (popped.type == '-') return popped;
+      if (popped.type == '$') return {'*', "", {bulk(pop[1]), popped}};
+      if (popped.items.empty()) continue;
+      if (!has_count) return {'*', "", {bulk(pop[1]), popped.items[0], popped.items[1]}};
+      RedisValue pairs = array();
+      for (size_t at = 0; pop[0][0] == 'Z' && at < popped.items.size(); at += 2)
+        pairs.items.push_back({'*', "", {popped.items[at], popped.items[at + 1]}});
+      return {'*', "", {bulk(pop[1]), pop[0][0] == 'Z' ? pairs : popped}};
+    }
+    return {};
   }
 
   // The arguments after the key describe the steps; see RedisCommandGenerator::script().
@@ -385,13 +408,23 @@ class Execution {
   }
 
   RedisValue run_on_members(const RedisCommand& command, Members& members) {
+    // Redis does not define a range of names unless all scores are equal.
+    const auto differs = [&](const auto& each) { return each.second != members.begin()->second; };
+    if (command[0].find("LEX") != std::string::npos && std::ranges::any_of(members, differs)) {
+      is_inexact_ |= command[0] == "ZREMRANGEBYLEX";
+      return actual_ && actual_->type != '-' ? *actual_ : array();
+    }
+    if (command[0][0] == 'Z') {
+      if (std::optional<RedisValue> reply = run_on_sorted_set(command, members)) return *reply;
+    }
     const size_t size = members.size();
-    if (is_any(command, {"SCARD", "HLEN"})) return integer(size);
+    if (is_any(command, {"SCARD", "HLEN", "ZCARD"})) return integer(size);
     if (is_any(command, {"HINCRBY", "HINCRBYFLOAT"}))
       return increment(command, members.try_emplace(command[2], "0").first->second, actual_);
     if (command[0] == "HSETNX") return integer(members.emplace(command[2], command[3]).second);
-    if (is_any(command, {"SSCAN", "HSCAN"})) return first_page(command, members);
-    if (is_any(command, {"SRANDMEMBER", "SPOP", "HRANDFIELD"})) return sample(command, members);
+    if (is_any(command, {"SSCAN", "HSCAN", "ZSCAN"})) return first_page(command, members);
+    if (is_any(command, {"SRANDMEMBER", "SPOP", "HRANDFIELD", "ZRANDMEMBER"}))
+      return sample(command, members);
     if (is_any(command, {"SMEMBERS", "HKEYS", "HVALS", "HGETALL"})) {
       RedisValue all = array(command[0] == "HGETALL" ? 2 : 1);
       for (const auto& [member, value] : members) {
@@ -407,14 +440,14 @@ class Execution {
       const bool exists = member != members.end();
       if (has_values || command[0] == "SADD") {
         members[command[i]] = has_values ? command[i + 1] : "";
-      } else if (is_any(command, {"SREM", "HDEL"})) {
+      } else if (is_any(command, {"SREM", "HDEL", "ZREM"})) {
         members.erase(command[i]);
       } else if (is_any(command, {"SISMEMBER", "SMISMEMBER", "HEXISTS"})) {
         found.items.push_back(integer(exists));
       } else if (command[0] == "HSTRLEN") {
         found.items.push_back(integer(exists ? member->second.size() : 0));
       } else {
-        VORDB_ASSERT(is_any(command, {"HGET", "HMGET"}),
+        VORDB_ASSERT(is_any(command, {"HGET", "HMGET", "ZSCORE", "ZMSCORE"}),
                      "the Redis model lacks a command; add it to redis_semantics.cc");
         found.items.push_back(exists ? bulk(member->second) : RedisValue{});
       }
@@ -428,13 +461,13 @@ class Execution {
   RedisValue first_page(const RedisCommand& command, const Members& members) const {
     const bool is_partial = actual_ && actual_->items.size() == 2 && actual_->items[0].text != "0";
     const size_t match = find_option(command, "MATCH");
-    RedisValue page = array(command[0] == "HSCAN" ? 2 : 1);
+    RedisValue page = array(command[0] == "SSCAN" ? 1 : 2);
     for (const auto& [member, value] : members) {
       if (match != 0 && !member.ends_with(command[match + 1].substr(1))) continue;
       if (is_partial && std::ranges::count(actual_->items[1].items, member, &RedisValue::text) == 0)
         continue;
       page.items.push_back(bulk(member));
-      if (command[0] == "HSCAN") page.items.push_back(bulk(value));
+      if (command[0] != "SSCAN") page.items.push_back(bulk(value));
     }
     return {'*', "", {is_partial ? actual_->items[0] : bulk("0"), std::move(page)}};
   }

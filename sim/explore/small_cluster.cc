@@ -6,6 +6,7 @@
 #include "core/base/assert.h"
 #include "core/env/knobs.h"
 #include "core/storage/record_keys.h"
+#include "core/types/redis/testing/redis_test_support.h"
 
 namespace vordb::sim::explore {
 
@@ -106,7 +107,11 @@ bool SmallCluster::are_owners_identical(const Configuration& configuration,
     if (!first) first = &records;
     constexpr Family kData = kMetaFamily + 1;
     if (!std::equal(first->lower_bound({kData, begin}), first->lower_bound({kData, end}),
-                    records.lower_bound({kData, begin}), records.lower_bound({kData, end})))
+                    records.lower_bound({kData, begin}), records.lower_bound({kData, end}),
+                    [](const auto& a, const auto& b) {
+                      return a.first == b.first &&
+                             are_replicas_equal(a.first.second, a.second, b.second);
+                    }))
       return false;
   }
   return true;

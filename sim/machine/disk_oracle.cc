@@ -154,7 +154,7 @@ void DiskOracle::check_entries(uint32_t node, const SimDiskImage& disk) {
                                    "corrupt entry in " + label_of(node, id));
         continue;
       }
-      if (name.subkey == crdt::kSummarySubkey) continue;
+      if (crdt::is_derived(name.subkey)) continue;
       for (const crdt::LiveDot& live : entry.live)
         check_dot(live.dot, node, id, name.bucket, name.key);
     }

@@ -33,7 +33,7 @@ class DiskOracle {
   // Discards the state kept for a node whose disk was wiped or restored from an older copy.
   void reset_node(uint32_t node);
 
-  // Records that entries were lost or reverted, so that the summaries no longer match them.
+  // Records that entries were lost or reverted, so that derived data no longer matches them.
   void excuse_summaries() { are_summaries_excused_ = true; }
 
   // Records that the node uses this configuration.

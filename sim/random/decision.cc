@@ -12,11 +12,11 @@ namespace vordb::sim {
 namespace {
 
 constexpr const char* kStreamNames[] = {
-    "unnamed",     "world",     "machine",     "shard",          "random",   "disk",
-    "link",        "arrival",   "connection",  "client",         "requests", "pipeline",
-    "fault",       "injection", "crash_point", "operator",       "knobs",    "fault_point_setup",
-    "fault_point", "users",     "permanent",   "open_loop",      "redis",    "bucket_change",
-    "subscribers", "monitor",   "backup",      "hostile_clients"};
+    "unnamed",     "world",     "machine",     "shard",           "random",   "disk",
+    "link",        "arrival",   "connection",  "client",          "requests", "pipeline",
+    "fault",       "injection", "crash_point", "operator",        "knobs",    "fault_point_setup",
+    "fault_point", "users",     "permanent",   "open_loop",       "redis",    "bucket_change",
+    "subscribers", "monitor",   "backup",      "hostile_clients", "job_queue"};
 constexpr const char* kDecisionNames[] = {"unnamed",
                                           "use_buffered",
                                           "first_start_time",

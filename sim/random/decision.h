@@ -51,8 +51,9 @@ enum class StreamKind : uint8_t {
   kMonitor,          // the requests for readiness and health
   kBackup,
   kHostileClients,
+  kJobQueue,  // stream 0 chooses the database, and stream i + 1 the actions of client i
 };
-inline constexpr size_t kStreamKinds = size_t(StreamKind::kHostileClients) + 1;
+inline constexpr size_t kStreamKinds = size_t(StreamKind::kJobQueue) + 1;
 const char* to_string(StreamKind kind);
 
 struct Stream {

@@ -15,7 +15,7 @@ namespace {
 // One disk's replica of a placement.
 struct StoredReplica {
   crdt::VnodeClock clock;
-  std::map<std::string_view, crdt::Entry> entries;  // by name, without summaries
+  std::map<std::string_view, crdt::Entry> entries;  // by name, without derived entries
   std::set<std::string_view> unreadable;
 
   StoredReplica(const SimDiskImage& disk, PlacementId id, crdt::VnodeClock stored)
@@ -24,8 +24,7 @@ struct StoredReplica {
       const std::string_view name = std::string_view(record->key).substr(vnode::kTablePrefixBytes);
       vnode::EntryName parsed;
       crdt::Entry entry;
-      if (!vnode::parse_entry_name(name, &parsed) || parsed.subkey == crdt::kSummarySubkey)
-        continue;
+      if (!vnode::parse_entry_name(name, &parsed) || crdt::is_derived(parsed.subkey)) continue;
       if (record->corruption == RecordCorruption::kNone &&
           decode_entry(record->key, record->value, &entry).ok()) {
         entries.emplace(name, std::move(entry));

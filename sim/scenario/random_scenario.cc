@@ -39,6 +39,9 @@ class ScenarioDrawer {
               {10, 10, 40, std::min<uint64_t>(most_keys, 100), most_keys});
     draw_connections();
     draw_faults();
+    // The checks of a low connection limit allow for only a few other clients.
+    if (json_.contains("redis") && !json_["connections"].contains("max_connections"))
+      maybe_set(35, json_["redis"], "job_workers", {2, 4, 8});
     return json_.dump();
   }
 

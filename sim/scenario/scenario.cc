@@ -199,6 +199,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "combined",
                                                  "everything",
                                                  "hot-key",
+                                                 "job-queue",
                                                  "kill",
                                                  "large-values",
                                                  "membership-churn",

@@ -48,10 +48,11 @@ struct RedisPlan {
   uint32_t clients = 0;
   uint32_t activity_per_million = 500'000;  // the chance that an idle client acts, every 5 ms
   uint32_t large_key_per_million = 0;
+  uint32_t job_workers = 0;           // see job_queue_load.h
   uint32_t site = 0;                  // serves all commands whose replies depend on their order
   uint64_t flush_every_ms = 2'000;    // 0: never
   std::vector<std::string> commands;  // the data commands to send; empty: all
-  VORDB_FIELDS(RedisPlan, clients, activity_per_million, large_key_per_million, site,
+  VORDB_FIELDS(RedisPlan, clients, activity_per_million, large_key_per_million, job_workers, site,
                flush_every_ms, commands)
 };
 

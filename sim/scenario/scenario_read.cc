@@ -351,6 +351,7 @@ Scenario read_scenario(const Json& json) {
   read_number(child_of(json, "redis"), "activity_per_million", scenario.redis.activity_per_million);
   read_number(child_of(json, "redis"), "large_key_per_million",
               scenario.redis.large_key_per_million);
+  read_number(child_of(json, "redis"), "job_workers", scenario.redis.job_workers);
   read_number(child_of(json, "redis"), "flush_every_ms", scenario.redis.flush_every_ms);
   read_value(child_of(json, "redis"), "commands", scenario.redis.commands);
   read_number(json, "backup_keys", scenario.backup_keys);

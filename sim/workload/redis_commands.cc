@@ -1,7 +1,9 @@
 #include "sim/workload/redis_commands.h"
 
 #include <algorithm>
+#include <array>
 #include <functional>
+#include <optional>
 #include <span>
 #include <utility>
 
@@ -24,10 +26,15 @@ using SyntaxTokens = std::span<const std::string>;
 // The keyless commands that are sent in another way, or not at all. The simulated clients speak
 // only RESP2, and must not disturb each other.
 constexpr std::string_view kSpecialCommands[] = {
-    "multi", "exec",  "discard", "eval",     "eval_ro",     "evalsha",      "evalsha_ro", "flushdb",
-    "auth",  "hello", "quit",    "flushall", "script|load", "script|flush", "client|kill"};
+    "multi",       "exec",         "discard",     "eval",  "eval_ro", "evalsha",
+    "evalsha_ro",  "flushdb",      "auth",        "hello", "quit",    "flushall",
+    "script|load", "script|flush", "client|kill", "watch"};
+// The data commands that the model lacks.
+constexpr std::string_view kUnmodelledCommands[] = {"zunion", "zinter", "zdiff", "zintercard"};
 
-bool is_data_command(const redis::Command& command) { return command.group <= CommandGroup::kHash; }
+bool is_data_command(const redis::Command& command) {
+  return command.group <= CommandGroup::kSortedSet;
+}
 
 std::string upper_name(const redis::Command& command) {
   return absl::AsciiStrToUpper(std::string(command.name));
@@ -37,7 +44,7 @@ std::string upper_name(const redis::Command& command) {
 bool has_exact_reply(const redis::Command& command) {
   return command.needs != redis::Needs::kPage && command.needs != redis::Needs::kSample &&
          !command.name.ends_with("ttl") && !command.name.ends_with("time") &&
-         !command.name.ends_with("float");
+         !command.name.ends_with("float") && command.name.find("lex") == std::string_view::npos;
 }
 
 // Returns the index of the first `token` outside brackets, or the size.
@@ -50,12 +57,58 @@ size_t find_top_level(SyntaxTokens tokens, std::string_view token) {
   return tokens.size();
 }
 
-std::string lua_call(const RedisCommand& command, const std::string& first_argument) {
-  std::string call = absl::StrCat("r[#r+1]=redis.pcall('", command[0], "',KEYS[1]");
-  for (size_t i = 2; i < command.size(); ++i) {
-    absl::StrAppend(
-        &call, ",",
-        i == 2 && !first_argument.empty() ? first_argument : absl::StrCat("'", command[i], "'"));
+// Rewrites the syntax in the command table where that is ambiguous, or allows invalid arguments.
+std::string exact_syntax(std::string_view name, std::string_view syntax) {
+  if (name == "zrange") {
+    syntax =
+        "key start stop [REV] [WITHSCORES] | key min max BYSCORE [LIMIT offset count] | "
+        "key max min BYSCORE REV [LIMIT offset count] [WITHSCORES]";
+  }
+  if (name == "lrem") syntax = "key index element";
+  const bool is_by_name = name.find("lex") != std::string_view::npos;
+  return absl::StrReplaceAll(std::string(syntax),
+                             {{"key key", "key same-key"},
+                              {"LEFT | RIGHT", "side"},
+                              {"BEFORE | AFTER", "place"},
+                              {"MIN | MAX", "extreme"},
+                              {"LIMIT offset count", "LIMIT length index"},
+                              {"count] [MAXLEN", "length ] [ MAXLEN"},
+                              {"min max", is_by_name ? "min-name max-name" : "min max"},
+                              {"max min", is_by_name ? "max-name min-name" : "max min"},
+                              {"[", "[ "},
+                              {"]", " ]"}});
+}
+
+// Returns an argument of a command on a list or sorted set, or nullopt for other placeholders.
+std::optional<std::string> ordered_argument(std::string_view placeholder, size_t digit) {
+  constexpr std::pair<std::string_view, std::array<const char*, 6>> kArguments[] = {
+      {"element", {"a", "a", "b", "b", "c", "d"}},
+      {"pivot", {"a", "a", "b", "b", "c", "d"}},
+      {"side", {"LEFT", "LEFT", "LEFT", "RIGHT", "RIGHT", "RIGHT"}},
+      {"place", {"BEFORE", "BEFORE", "BEFORE", "AFTER", "AFTER", "AFTER"}},
+      {"extreme", {"MIN", "MIN", "MIN", "MAX", "MAX", "MAX"}},
+      {"stop", {"-2", "-1", "-1", "0", "2", "9"}},
+      {"rank", {"-2", "-1", "-1", "1", "2", "2"}},
+      {"length", {"0", "0", "1", "1", "2", "3"}},
+      {"score", {"-1", "0", "1", "1", "1", "2"}},
+      {"min", {"-inf", "-inf", "(-1", "0", "1", "(1"}},
+      {"max", {"+inf", "+inf", "(2", "1", "(1", "0"}},
+      {"min-name", {"-", "-", "[m1", "(m1", "[m3", "+"}},
+      {"max-name", {"+", "+", "[m4", "(m4", "[m2", "-"}}};
+  for (const auto& [name, values] : kArguments) {
+    if (name == placeholder) return values[digit];
+  }
+  return std::nullopt;
+}
+
+std::string lua_call(const RedisCommand& command, const std::string& key,
+                     const std::string& first_argument) {
+  std::string call = absl::StrCat("r[#r+1]=redis.pcall('", command[0], "'");
+  for (size_t i = 1; i < command.size(); ++i) {
+    absl::StrAppend(&call, ",",
+                    command[i] == key                   ? "KEYS[1]"
+                    : i == 2 && !first_argument.empty() ? first_argument
+                                                        : absl::StrCat("'", command[i], "'"));
   }
   return call + ")";
 }
@@ -66,7 +119,8 @@ const std::vector<std::string>& redis_data_commands() {
   static const std::vector<std::string> names = [] {
     std::vector<std::string> found;
     for (const redis::Command& command : redis::all_commands()) {
-      if (is_data_command(command)) found.push_back(upper_name(command));
+      if (is_data_command(command) && std::ranges::count(kUnmodelledCommands, command.name) == 0)
+        found.push_back(upper_name(command));
     }
     return found;
   }();
@@ -97,6 +151,8 @@ std::string RedisCommandGenerator::argument(std::string_view placeholder) const 
   const int64_t ttl_ms = digit == 0 ? 1'000'000'000 : 30 * digit * digit * digit;
   if (placeholder == "key" || placeholder == "newkey")
     return other_keys_.empty() ? main_key_ : other_keys_[size_t(digit) % other_keys_.size()];
+  if (placeholder == "same-key") return main_key_;
+  if (std::optional<std::string> word = ordered_argument(placeholder, size_t(digit))) return *word;
   if (placeholder == "value") return absl::StrCat(digit == 5 ? "v" : "", digit);
   if (placeholder == "member") return absl::StrCat("m", digit);
   if (placeholder == "field") return absl::StrCat("f", digit);
@@ -104,7 +160,8 @@ std::string RedisCommandGenerator::argument(std::string_view placeholder) const 
   if (placeholder == "milliseconds") return absl::StrCat(ttl_ms);
   if (placeholder == "unix-seconds") return absl::StrCat((int64_t(now_ms_) + ttl_ms) / 1000);
   if (placeholder == "unix-milliseconds") return absl::StrCat(int64_t(now_ms_) + ttl_ms - 100);
-  if (is_one_of({"increment", "decrement", "start", "end"})) return absl::StrCat(digit - 2);
+  if (is_one_of({"increment", "decrement", "start", "end", "index"}))
+    return absl::StrCat(digit - 2);
   if (is_one_of({"count", "limit", "offset"})) return absl::StrCat(digit % 2 + 1);
   if (placeholder == "pattern") return digit < 4 ? "*" : "*1";
   if (placeholder == "type") return digit < 3 ? "string" : "hash";
@@ -117,7 +174,7 @@ std::string RedisCommandGenerator::argument(std::string_view placeholder) const 
 RedisCommand RedisCommandGenerator::expand(std::string_view name, std::string_view syntax,
                                            Scope scope) const {
   RedisCommand command = absl::StrSplit(absl::AsciiStrToUpper(std::string(name)), '|');
-  bool has_key = false;
+  size_t keys = 0;
   const std::function<void(SyntaxTokens)> add = [&](SyntaxTokens tokens) {
     if (const size_t bar = find_top_level(tokens, "|"); bar < tokens.size())
       return add(below(3) == 0 ? tokens.first(bar) : tokens.subspan(bar + 1));
@@ -126,22 +183,26 @@ RedisCommand RedisCommandGenerator::expand(std::string_view name, std::string_vi
         const SyntaxTokens rest = tokens.subspan(i + 1);
         const SyntaxTokens part = rest.first(find_top_level(rest, "]"));
         i += part.size() + 1;
-        if ((scope == Scope::kAnyKeys || part[0] != "key") && below(2) == 0) add(part);
+        if ((scope <= Scope::kAnyKeys || part[0] != "key") && below(2) == 0) add(part);
       } else if (tokens[i] == "...") {
         if (below(2) == 0) add(tokens.first(i));
       } else if (absl::ascii_isupper(uint8_t(tokens[i][0]))) {
         command.push_back(tokens[i]);
       } else {
-        const bool is_first_key = tokens[i] == "key" && !std::exchange(has_key, true);
+        const bool is_first_key = tokens[i] == "key" && keys++ == 0;
         command.push_back(is_first_key ? main_key_ : argument(tokens[i]));
       }
     }
   };
-  const std::vector<std::string> tokens = absl::StrSplit(
-      absl::StrReplaceAll(std::string(syntax), {{"[", "[ "}, {"]", " ]"}}), ' ', absl::SkipEmpty());
+  const std::vector<std::string> tokens =
+      absl::StrSplit(exact_syntax(name, syntax), ' ', absl::SkipEmpty());
   add(tokens);
-  if (syntax.starts_with("numkeys"))
-    command[1] = absl::StrCat(std::ranges::find(command, "LIMIT") - command.begin() - 2);
+  if (const size_t at = find_top_level(tokens, "numkeys"); at < tokens.size())
+    command[at + 1] = absl::StrCat(keys);
+  // With INCR, ZADD takes only one member.
+  if (const auto option = std::ranges::find(command, "INCR");
+      name == "zadd" && option != command.end())
+    command.erase(option + 3, command.end());
   if (name.ends_with("float") && below(2) == 0) command.back() = "0.5";
   if (name.find("rand") == 1 && command.size() > 2 && below(2) == 0) command[2].insert(0, "-");
   return command;
@@ -150,17 +211,25 @@ RedisCommand RedisCommandGenerator::expand(std::string_view name, std::string_vi
 // Each key has a preferred type, or most commands would fail with WRONGTYPE. Reads of the TTL and
 // similar commands are drawn less often than writes.
 RedisCommand RedisCommandGenerator::data_command(Scope scope) const {
-  constexpr CommandGroup kTypes[] = {CommandGroup::kString, CommandGroup::kSet,
-                                     CommandGroup::kHash};
-  const CommandGroup preferred = kTypes[digest_of(main_key_) % std::size(kTypes)];
+  constexpr CommandGroup kTypes[] = {CommandGroup::kString, CommandGroup::kSet, CommandGroup::kHash,
+                                     CommandGroup::kList, CommandGroup::kSortedSet};
+  // Keys with consecutive last letters prefer different types.
+  const uint64_t stem = digest_of(std::string_view(main_key_).substr(0, main_key_.size() - 1)) >> 1;
+  const CommandGroup preferred = kTypes[(stem + uint8_t(main_key_.back())) % std::size(kTypes)];
   std::vector<const redis::Command*> candidates;
   for (const std::string& name : names_) {
     const redis::Command* command = redis::find_command(name);
-    if (scope != Scope::kAnyKeys && command->on_key == nullptr) continue;
+    if (scope != Scope::kTransaction && command->has(redis::Command::kBlocks)) continue;
+    if (scope > Scope::kAnyKeys && command->on_key == nullptr) continue;
     if (scope == Scope::kScript && !has_exact_reply(*command)) continue;
-    const size_t weight = (command->group == preferred ? 5 : 1) *
+    // Without frequent deletions, a key would keep the wrong type for most of the time.
+    const size_t weight = (command->group == preferred || name == "DEL" ? 20
+                           : command->group == CommandGroup::kGeneric   ? 3
+                                                                        : 1) *
                           (command->has(redis::Command::kAddsData) || name == "DEL" ? 3 : 1);
-    candidates.insert(candidates.end(), weight, command);
+    // One command has to fill a sorted set, and many empty it.
+    candidates.insert(candidates.end(),
+                      weight * (name == "ZADD" && command->group == preferred ? 8 : 1), command);
   }
   if (candidates.empty()) return {"EXISTS", main_key_};
   const redis::Command& command = *candidates[below(candidates.size())];
@@ -174,14 +243,14 @@ RedisCommand RedisCommandGenerator::script(bool is_read_only) const {
     RedisCommand step = data_command(Scope::kScript);
     if (is_read_only && redis::find_command(step[0])->has(redis::Command::kWrites))
       step = {"TYPE", main_key_};
-    const std::string plain = lua_call(step, "");
+    const std::string plain = lua_call(step, main_key_, "");
     const bool has_field = step[0][0] == 'H' && step.size() > 2;
     const std::pair<const char*, std::string> forms[] = {
         {"once", plain},
         {"if", absl::StrCat("if r[#r] and r[#r]~=0 then ", plain, " end")},
         {"unless", absl::StrCat("if not r[#r] or r[#r]==0 then ", plain, " end")},
         {"twice", absl::StrCat("for i=1,2 do ", plain, " end")},
-        {"follow", lua_call(step, "'f'..(type(r[#r])=='string' and r[#r] or '0')")}};
+        {"follow", lua_call(step, main_key_, "'f'..(type(r[#r])=='string' and r[#r] or '0')")}};
     const auto& [form, code] = forms[call.size() == 4 ? 0 : below(has_field ? 5 : 4)];
     absl::StrAppend(&call[1], code, " ");
     call.push_back(absl::StrCat(form, " ", absl::StrJoin(step, " ")));
@@ -231,7 +300,8 @@ std::vector<RedisCommand> RedisCommandGenerator::pipeline() const {
       call[1] = redis::sha1_hex(call[1]);
       commands.push_back(std::move(call));
     } else if (kind == 12) {
-      append(as_transaction({data_command(Scope::kAnyKeys), data_command(Scope::kAnyKeys)}));
+      append(
+          as_transaction({data_command(Scope::kTransaction), data_command(Scope::kTransaction)}));
       if (below(4) == 0) commands.back() = {"DISCARD"};
     } else {
       append(as_transaction(atomic_commands()));

@@ -11,7 +11,7 @@
 
 namespace vordb::sim {
 
-// The names of the commands on strings, keys, sets and hashes, in upper case.
+// The names of the commands on keys that the model knows, in upper case.
 const std::vector<std::string>& redis_data_commands();
 
 // Keys, members and values come from small ranges, so that commands conflict. TTLs are mostly
@@ -34,7 +34,8 @@ class RedisCommandGenerator {
   RedisCommand keyless_command() const;
 
  private:
-  enum class Scope : uint8_t { kAnyKeys, kMainKey, kScript };
+  // kTransaction is like kAnyKeys, but includes the blocking commands, which do not wait there.
+  enum class Scope : uint8_t { kTransaction, kAnyKeys, kMainKey, kScript };
 
   RedisCommand data_command(Scope scope) const;
   RedisCommand expand(std::string_view name, std::string_view syntax, Scope scope) const;

@@ -29,6 +29,8 @@ constexpr int kMaxFinalAttempts = 2;
 constexpr uint64_t kDrillPauseMs = 500;
 constexpr uint32_t kDrillTtlSeconds = 86'400;
 constexpr uint32_t kItemsPerRequest = 550;  // two requests exceed a page of the dump
+// A list has one request, because two could be applied in either order. The dump still splits it.
+constexpr uint32_t kLargeListItems = 999;
 
 pb::Request redis_request(const char* bucket, const std::vector<RedisCommand>& commands) {
   pb::Request request;
@@ -58,16 +60,30 @@ pb::Request native_write(BucketType type, const std::string& key,
   return request;
 }
 
-// The number of a Redis key determines its type: a set, a hash or a string.
-constexpr const char* kDrillWrites[] = {"SET", "SADD", "HSET"};
-constexpr const char* kDrillReads[] = {"GET", "SMEMBERS", "HGETALL"};
-size_t redis_type_of(const std::string& key) { return std::stoul(key.substr(1)) % 3; }
+// The number of a Redis key determines its type.
+enum DrillType : uint8_t { kDrillString, kDrillSet, kDrillHash, kDrillSortedSet, kDrillList };
+constexpr const char* kDrillWrites[] = {"SET", "SADD", "HSET", "ZADD", "RPUSH"};
+DrillType redis_type_of(const std::string& key) {
+  return DrillType(std::stoul(key.substr(1)) % std::size(kDrillWrites));
+}
+
+RedisCommand redis_read(const std::string& key) {
+  const RedisCommand reads[] = {{"GET", key},
+                                {"SMEMBERS", key},
+                                {"HGETALL", key},
+                                {"ZRANGE", key, "0", "-1", "WITHSCORES"},
+                                {"LRANGE", key, "0", "-1"}};
+  return reads[redis_type_of(key)];
+}
 
 pb::Request redis_write(const std::string& key, const std::vector<std::string>& items,
                         uint64_t expires_at) {
   std::vector<RedisCommand> commands = {{kDrillWrites[redis_type_of(key)], key}};
   for (const std::string& item : items) {
-    for (const auto part : absl::StrSplit(item, '=')) commands[0].emplace_back(part);
+    std::vector<std::string> parts = absl::StrSplit(item, '=');
+    if (redis_type_of(key) == kDrillSortedSet) std::swap(parts[0], parts[1]);
+    commands[0].insert(commands[0].end(), parts.begin() + (redis_type_of(key) == kDrillList),
+                       parts.end());
   }
   if (expires_at != 0) commands.push_back({"PEXPIREAT", key, std::to_string(expires_at)});
   return redis_request(kSavedBucket, commands);
@@ -165,21 +181,26 @@ bool BackupDrill::create_bucket() {
   return true;
 }
 
-// In a larger drill, the first set and the first hash need two requests.
+// In a larger drill, the first key of each type with items is large.
 std::vector<pb::Request> BackupDrill::plan_key(uint32_t number) {
   const std::string key = absl::StrCat("k", number);
   const bool is_redis = type_ == BucketType::kRedis;
-  const bool is_hash = is_redis && redis_type_of(key) == 2;
-  const bool has_items = type_ == BucketType::kOrswot || (is_redis && redis_type_of(key) != 0);
-  const bool is_large = has_items && scenario_.backup_keys >= 100 && number <= 1u + is_redis;
+  const DrillType redis_type = is_redis ? redis_type_of(key) : kDrillString;
+  const bool is_list = redis_type == kDrillList;
+  const bool has_items = type_ == BucketType::kOrswot || redis_type != kDrillString;
+  const bool is_large = has_items && scenario_.backup_keys >= 100 && number <= (is_redis ? 4 : 1);
   Value& value = written_[key];
   if (has_ttl_ && (!is_redis || number % 2 == 1))
     value.expires_at = tool_.wall_ms() + 500 * kDrillTtlSeconds + number;
   std::vector<pb::Request> requests;
-  while (requests.size() < 1u + is_large) {
-    std::vector<std::string> items(is_large ? kItemsPerRequest : 1 + has_items);
+  while (requests.size() < 1u + (is_large && !is_list)) {
+    std::vector<std::string> items(!is_large ? 1 + has_items
+                                   : is_list ? kLargeListItems
+                                             : kItemsPerRequest);
     for (std::string& item : items) {
-      item = absl::StrCat(number + value.items.size(), is_hash ? "=" + key : "");
+      const size_t index = value.items.size();
+      item = redis_type >= kDrillHash ? absl::StrCat(index, "=", number + index)
+                                      : absl::StrCat(number + index);
       value.items.insert(item);
     }
     requests.push_back(is_redis ? redis_write(key, items, value.expires_at)
@@ -269,6 +290,10 @@ void BackupDrill::check_dump() {
       value.items.insert(record.elements().begin(), record.elements().end());
       for (const pb::DumpField& field : record.fields())
         value.items.insert(field.name() + "=" + field.value());
+      for (const pb::DumpField& member : record.scores())
+        value.items.insert(member.name() + "=" + member.value());
+      for (const std::string& element : record.list())
+        value.items.insert(absl::StrCat(value.items.size(), "=", element));
       value.expires_at = record.expires_at();
     }
   }
@@ -359,8 +384,7 @@ BackupDrill::Contents BackupDrill::read_copy() {
     keys.push_back(key);
     requests.push_back(type_ != BucketType::kRedis
                            ? read_all_replicas(kCopyBucket, key)
-                           : redis_request(kCopyBucket, {{kDrillReads[redis_type_of(key)], key},
-                                                         {"PEXPIRETIME", key}}));
+                           : redis_request(kCopyBucket, {redis_read(key), {"PEXPIRETIME", key}}));
   }
   Contents copy;
   const auto take = [&](size_t index, const pb::Response& response) {
@@ -370,9 +394,12 @@ BackupDrill::Contents BackupDrill::read_copy() {
     if (type_ == BucketType::kRedis) {
       const RedisValue reply = RedisValue::take(&text).value_or(RedisValue());
       if (!reply.text.empty()) value.items.insert(reply.text);
-      const bool is_hash = redis_type_of(keys[index]) == 2;
-      for (size_t i = 0; i + is_hash < reply.items.size(); i += 1 + is_hash)
-        value.items.insert(reply.items[i].text + (is_hash ? "=" + reply.items[i + 1].text : ""));
+      const DrillType type = redis_type_of(keys[index]);
+      const bool has_pairs = type == kDrillHash || type == kDrillSortedSet;
+      for (size_t i = 0; i + has_pairs < reply.items.size(); i += 1 + has_pairs) {
+        value.items.insert((type == kDrillList ? absl::StrCat(i, "=") : "") + reply.items[i].text +
+                           (has_pairs ? "=" + reply.items[i + 1].text : ""));
+      }
       if (!absl::SimpleAtoi(RedisValue::take(&text).value_or(RedisValue()).text, &value.expires_at))
         value.expires_at = 0;
       return;

@@ -33,7 +33,8 @@ class BackupDrill {
 
  private:
   struct Value {
-    std::multiset<std::string> items;  // one value or count, the members, or each "field=value"
+    // One value or count, the members, or each "field=value", "member=score" or "index=element".
+    std::multiset<std::string> items;
     uint64_t expires_at = 0;
     bool operator==(const Value&) const = default;
     std::string describe() const;

@@ -8,6 +8,7 @@
 #include "core/storage/codec.h"
 #include "core/storage/hlc_upper_bounds.h"
 #include "core/storage/record_keys.h"
+#include "core/types/redis/testing/redis_test_support.h"
 #include "sim/machine/replica_reader.h"
 
 namespace vordb::sim {
@@ -32,7 +33,14 @@ std::string text_of(const crdt::VnodeClock& clock) {
   return text.empty() ? "(empty)" : text;
 }
 
-using Entries = std::vector<std::pair<std::string_view, std::string_view>>;
+struct EntryRecord {
+  std::string_view key;
+  std::string_view value;
+  bool operator==(const EntryRecord& other) const {
+    return key == other.key && are_replicas_equal(key, value, other.value);
+  }
+};
+using Entries = std::vector<EntryRecord>;
 
 // Views into the disk's records.
 Entries entries_of(const SimDiskImage& disk, PlacementId id, const Configuration& configuration,
@@ -41,7 +49,7 @@ Entries entries_of(const SimDiskImage& disk, PlacementId id, const Configuration
   for (const SimRecord* record : stored_entries(disk.records(), id)) {
     if (excused.empty() ||
         !excused.contains(key_of_entry(configuration, record->key).value_or(StoredKey{})))
-      entries.emplace_back(record->key, record->value);
+      entries.push_back({record->key, record->value});
   }
   return entries;
 }
@@ -50,12 +58,12 @@ Entries entries_of(const SimDiskImage& disk, PlacementId id, const Configuration
 std::string first_difference(const Entries& one, const Entries& other) {
   size_t at = 0;
   while (at < one.size() && at < other.size() && one[at] == other[at]) ++at;
-  const bool first = at < one.size() && (at == other.size() || one[at].first <= other[at].first);
+  const bool first = at < one.size() && (at == other.size() || one[at].key <= other[at].key);
   const auto& [key, value] = first ? one[at] : other[at];
   vnode::EntryName name;
   if (!vnode::parse_entry_name(key.substr(vnode::kTablePrefixBytes), &name))
     return "an entry has a malformed key";
-  const bool both = at < one.size() && at < other.size() && one[at].first == other[at].first;
+  const bool both = at < one.size() && at < other.size() && one[at].key == other[at].key;
   return "bucket " + std::to_string(name.bucket) + " key " + std::string(name.key) + " (" +
          std::to_string(name.subkey.size()) + "-byte subkey) " +
          (both    ? "differs"

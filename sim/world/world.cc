@@ -112,6 +112,7 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       permanent_faults_(scenario),
       open_loop_(scenario, *keyspace_),
       redis_load_(scenario, host, chooser_, findings_, redis_calls_, now_us_),
+      job_queue_(scenario, host, chooser_, findings_, now_us_),
       application_(scenario, host, trace_, redis_calls_, now_us_, redis_load_.end_of_clients()),
       backup_drill_(scenario, host, chooser_, findings_, trace_, now_us_),
       bucket_changes_(scenario),
@@ -283,9 +284,7 @@ void World::handle(const Event& event) {
       open_loop_.step(*this, chooser_.stream(StreamKind::kOpenLoop), findings_, now_us_);
       return schedule_load(EventKind::kOpenLoop, OpenLoopLoad::kStepUs);
     case EventKind::kRedisLoad:
-      redis_load_.step(*this, chooser_, now_us_,
-                       phase_ == Phase::kLoad || phase_ == Phase::kPermanentFaults, findings_);
-      return schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
+      return step_redis_loads();
     case EventKind::kBucketChange:
       if (phase_ != Phase::kLoad) return;
       bucket_changes_.step(*this, chooser_.stream(StreamKind::kBucketChange), now_us_);
@@ -326,6 +325,7 @@ void World::schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, 
 }
 
 void World::trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us) {
+  job_queue_.record_disturbance();
   trace_.note(now_us_, {EventSource::Kind::kFault, 0, to_string(kind)}, text, duration_us);
   if (duration_us == kUntilHealedUs) return record_incident(text, duration_us);
   if (text != kHealedNote)
@@ -426,6 +426,19 @@ void World::schedule_wakeup(uint32_t client, uint64_t delay_us) {
   event.actor = client;
   event.time_us = now_us_ + delay_us;
   queue_.push(event);
+}
+
+void World::step_redis_loads() {
+  const bool is_loading = phase_ == Phase::kLoad || phase_ == Phase::kPermanentFaults;
+  redis_load_.step(*this, chooser_, now_us_, is_loading, findings_);
+  const uint64_t recovery_us = recovery_time_us(scenario_);
+  const bool is_quiet =
+      !is_loading &&
+      now_us_ >
+          std::max({phase_since_us_, fault_delays_end_us_, last_unsettled_us_}) + recovery_us &&
+      !has_failed_since(now_us_ - recovery_us) && !has_lasting_problem();
+  job_queue_.step(is_loading, is_quiet);
+  schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
 }
 
 void World::schedule_load(EventKind kind, uint64_t delay_us) {
@@ -648,6 +661,7 @@ void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reas
 void World::restart(uint32_t machine) {
   if (!machines_[machine].node->is_up() || node(machine).is_stopping()) return;
   machines_[machine].stopping_since_us = now_us_;
+  job_queue_.record_disturbance();
   trace_operator(machine_name(machine) + " is stopped for a restart");
   if ((!obeys_health_ && !why_not_quiescent().empty()) ||
       !node(machine).shards()[0].configuration()->has_database())
@@ -696,8 +710,8 @@ const char* name_of(int phase) {
 }  // namespace
 
 bool World::are_clients_done() const {
-  return open_loop_.is_idle() && redis_load_.is_idle() && hostile_clients_.is_idle() &&
-         backup_drill_.is_idle() && application_.is_idle() &&
+  return open_loop_.is_idle() && redis_load_.is_idle() && job_queue_.is_idle() &&
+         hostile_clients_.is_idle() && backup_drill_.is_idle() && application_.is_idle() &&
          std::all_of(clients_.begin(), clients_.end(),
                      [](const SimClient& client) { return client.is_done(); });
 }
@@ -769,6 +783,7 @@ void World::start_load() {
   links_->throttle_first_site(scenario_.sites.throttled_kbit_per_s);
   scripted_steps_.start();
   backup_drill_.start();
+  job_queue_.start();
   if (scenario_.redis.clients > 0) schedule_load(EventKind::kRedisLoad, RedisLoad::kStepUs);
   if (bucket_changes_.is_enabled())
     schedule_load(EventKind::kBucketChange, BucketChangeLoad::kStepUs);
@@ -829,6 +844,8 @@ void World::enter_phase(Phase phase) {
     open_loop_.audit(*this, findings_);
     const bool has_no_intact_copy = is_single_node() && faults_->was_corrupt_since(now_us_);
     redis_load_.begin_audit(*this, has_no_intact_copy, findings_);
+    if (has_no_intact_copy) job_queue_.excuse();
+    job_queue_.begin_audit();
     if (has_no_intact_copy) backup_drill_.excuse();
     backup_drill_.begin_audit(!has_lasting_problem() && !faults_->was_corrupt_since(now_us_));
     check_loss_report();

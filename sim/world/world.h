@@ -261,6 +261,7 @@ class World : public ClientHost,
   std::pair<Property, std::string> check_settled_cluster();
   bool has_silent_connection() const;
   void track_quiescence();
+  void step_redis_loads();
   void check_single_cluster();
   bool are_clients_done() const;
   void prune_oracle_history();

@@ -74,6 +74,7 @@ bool World::change_membership(FaultKind kind) {
 
 bool World::begin_change(FaultKind kind, std::optional<uint32_t> target) {
   if (!sim_operator_->begin(kind, target)) return false;
+  job_queue_.record_disturbance();
   if (is_address_fault(kind)) return true;
   last_unsettled_us_ = now_us_;
   excuse_damaged_keys();
@@ -126,6 +127,7 @@ void World::record_key_loss(const StoredKey& key, KeyLoss loss) {
         now_us_, {EventSource::Kind::kRun, 0, "loss"},
         absl::StrCat("a fault affects the key ", key.bucket, "/", absl::CEscape(key.key)));
   redis_load_.record_key_loss(key, loss, findings_);
+  job_queue_.record_key_loss(key, loss);
   for (uint32_t bucket = 0; bucket < keyspace_->buckets().size(); ++bucket) {
     if (keyspace_->bucket(bucket).config.name != key.bucket) continue;
     for (uint32_t number = 0; number < keyspace_->bucket(bucket).keys; ++number) {
@@ -146,6 +148,7 @@ void World::track_doomed_disk(uint32_t machine) {
     oracles_->excuse_strict_buckets();
     oracles_->excuse_recreated_buckets();
     redis_load_.excuse_order(findings_);
+    job_queue_.excuse();
     bucket_changes_.excuse();
   }
   const uint64_t groups = doomed.disk().records().group_count();
@@ -170,6 +173,7 @@ void World::track_lasting_faults() {
     oracles_->excuse_recreated_buckets();
     bucket_changes_.excuse();
     redis_load_.excuse_flushes();
+    job_queue_.excuse();
   }
   // The writes of a lost site may be on a single disk of each other site.
   if (fault_history_.lost_disks != 0 && scenario_.workload.sites == 1 && phase_ == Phase::kLoad &&
@@ -520,6 +524,7 @@ void World::on_fallback(uint32_t node, uint64_t key_hash) {
         Property::kFallbacksHaveCause,
         machine_name(node) + " executed a command as a fallback, although its home was healthy");
   }
+  job_queue_.record_fallback(key_hash);
   redis_load_.record_fallback(*this, node, key_hash, now_us_, last_unhealthy_us_, findings_);
 }
 

@@ -32,6 +32,7 @@
 #include "sim/workload/loads/application.h"
 #include "sim/workload/loads/bucket_change_load.h"
 #include "sim/workload/loads/hostile_clients.h"
+#include "sim/workload/loads/job_queue_load.h"
 #include "sim/workload/loads/open_loop_load.h"
 #include "sim/workload/loads/redis_load.h"
 #include "sim/workload/user_workload.h"
@@ -144,6 +145,7 @@ struct WorldState {
   OpenLoopLoad open_loop_;
   RedisCallStats redis_calls_;
   RedisLoad redis_load_;
+  JobQueueLoad job_queue_;
   Application application_;
   std::deque<ExternalInput> inputs_;
   std::vector<Incident> incidents_;

@@ -25,6 +25,8 @@ constexpr uint64_t kMinStepEntries = 100;
 
 // Sessions are renewed rarely, so that some expire in one site while another renews them.
 constexpr size_t kOpenSessions = 8;
+// One shared key for each type that the generator can prefer.
+constexpr std::string_view kSharedKeyLetters = "abcde";
 // A shared key is read through any two nodes, then changed and read within the ordering site.
 constexpr uint32_t kSharedAuditReads = 2;
 constexpr uint32_t kSharedAuditSteps = 4;
@@ -141,7 +143,9 @@ void RedisLoad::read_clocks(const FaultHost& host) {
 
 RedisCommandGenerator RedisLoad::generator_for(const ChoiceStream& choices,
                                                const std::string& prefix) const {
-  std::vector<std::string> keys = {prefix + "a", prefix + "b", prefix + "c"};
+  std::vector<std::string> keys;
+  for (const char letter : prefix == "shared" ? kSharedKeyLetters : "abc")
+    keys.push_back(prefix + letter);
   std::string main_key = keys[choices.below(Decision::kKey, keys.size())];
   return {choices, command_names_, scenario_.start_time_ms + now_us_ / 1000, std::move(main_key),
           std::move(keys)};
@@ -317,8 +321,7 @@ RedisLoad::Connection RedisLoad::plan_tally(const ChoiceStream& choices, size_t 
     if (is_session) renewed_tallies_.push_back(*open);
   }
   const RedisTally& tally = tallies_[*open].oracle;
-  if (tally.kind() == RedisTally::Kind::kDrained && is_ordering &&
-      choices.below(Decision::kOperation, 4) == 0)
+  if (tally.is_drained() && is_ordering && choices.below(Decision::kOperation, 4) == 0)
     return {Action::kDrain, database, *open, split_redis_commands(tally.drain())};
   return plan_updates(choices, *open);
 }
@@ -365,7 +368,8 @@ RedisLoad::Connection RedisLoad::plan_shared_audit(const ChoiceStream& choices,
                                         scenario_.start_time_ms + now_us_ / 1000, key);
   for (int i = 0; i < 3 && client.audit_steps == kSharedAuditReads; ++i)
     append(commands, generator.atomic_commands());
-  if (client.audit_steps != 0) append(commands, {{"SCARD", key}, {"HLEN", key}});
+  if (client.audit_steps != 0)
+    append(commands, {{"SCARD", key}, {"HLEN", key}, {"LLEN", key}, {"ZCARD", key}});
   append(commands, RedisModel::snapshot(key));
   return {Action::kSharedAudit, database, 0, std::move(commands)};
 }
@@ -404,7 +408,7 @@ void RedisLoad::begin_audit(FaultHost& host, bool is_corrupt, Findings& findings
   for (size_t index = 0; index < tallies_.size(); ++index) {
     const Tally& tally = tallies_[index];
     if (tally.is_damaged || (is_configuration_lost_ && tally.database == kCheckedDatabases) ||
-        (is_order_excused_ && tally.oracle.kind() == RedisTally::Kind::kDrained)) {
+        (is_order_excused_ && tally.oracle.is_drained())) {
       findings.record_excuse(Property::kRedisNoLostWrites);
     } else {
       unaudited_tallies_.push_back(index);
@@ -653,13 +657,14 @@ void RedisLoad::record_key_loss(const StoredKey& key, KeyLoss loss, Findings& fi
   contended_keys_.retire_if(is_affected, findings);
   for (size_t database = 0; database <= kCheckedDatabases && loss == KeyLoss::kUnknown;
        ++database) {
-    for (const char* name : {"shareda", "sharedb", "sharedc"}) {
+    for (const char letter : kSharedKeyLetters) {
+      const std::string name = std::string("shared") + letter;
       if (is_affected(database, name)) damaged_shared_keys_.emplace(database, name);
     }
   }
   for (size_t index = 0; index < tallies_.size(); ++index) {
     Tally& tally = tallies_[index];
-    if (loss == KeyLoss::kInSite && tally.oracle.kind() != RedisTally::Kind::kDrained) continue;
+    if (loss == KeyLoss::kInSite && !tally.oracle.is_drained()) continue;
     if (!is_affected(tally.database, tally.oracle.key())) continue;
     tally.oracle.record_disk_loss();
     tally.is_damaged |= loss == KeyLoss::kUnknown;
