@@ -109,3 +109,6 @@ compare SETEX s:__rand_int__ 3600 "$value"
 compare GET k:__rand_int__
 compare INCR c:__rand_int__
 compare HSET h:__rand_int__ field "$value"
+compare LPUSH queue "$value"
+compare RPOP queue # removes as many elements as LPUSH has added
+compare ZADD ranking __rand_int__ m:__rand_int__

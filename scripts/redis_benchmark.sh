@@ -30,7 +30,7 @@ start Redis 6482 "$data/redis-server" --port 6482 --dir "$data" --save '' --appe
 
 echo "| Command | Pipeline |$(printf ' %s |' "${names[@]}")"
 echo "|---|---:|$(printf -- '---:|%.0s' "${names[@]}")"
-for case in SET:1 SET:16 GET:1 GET:16 INCR:1 SADD:1 HSET:1; do
+for case in SET:1 SET:16 GET:1 GET:16 INCR:1 SADD:1 HSET:1 LPUSH:1 RPOP:1 ZADD:1; do
   test=${case%:*} depth=${case#*:}
   for _ in 1 2 3; do
     for port in "${ports[@]}"; do

@@ -255,20 +255,25 @@ void Node::send_to(std::string_view address, const pb::PeerMessage& message) {
 }
 
 // Returns the words of a Redis command on `key`, or nothing if `name` is not a measured command.
-std::vector<std::string> redis_command(std::string_view name, const std::string& key) {
+// The score changes with each `round` over the keys, because an unchanged one is not written.
+std::vector<std::string> redis_command(std::string_view name, const std::string& key,
+                                       uint32_t round) {
   const std::string value(kValueBytes, 'v');
-  if (name == "GET" || name == "INCR") return {std::string(name), key};
+  if (name == "GET" || name == "INCR" || name == "RPOP") return {std::string(name), key};
   if (name == "SET") return {"SET", key, value};
   if (name == "SETEX") return {"SETEX", key, "3600", value};
   if (name == "HSET") return {"HSET", key, "field", value};
+  if (name == "LPUSH") return {"LPUSH", key, value};
+  if (name == "ZADD") return {"ZADD", key, std::to_string(round), "member"};
   return {};
 }
 
 std::string encode_request(std::string_view operation, uint32_t number) {
-  const std::string key = "key-" + std::to_string(10000 + number);
+  const std::string key = "key-" + std::to_string(10000 + number % kKeys);
   pb::Request request;
-  request.set_request_id(number);
-  if (const std::vector<std::string> words = redis_command(operation, key); !words.empty()) {
+  request.set_request_id(number % kKeys);
+  if (const std::vector<std::string> words = redis_command(operation, key, number / kKeys);
+      !words.empty()) {
     request.mutable_redis()->set_bucket(kDatabase);
     request.mutable_redis()->set_key(key);
     std::string& commands = *request.mutable_redis()->mutable_commands();
@@ -291,7 +296,7 @@ std::string encode_request(std::string_view operation, uint32_t number) {
 
 std::vector<std::string> requests_of(std::string_view operation) {
   std::vector<std::string> requests;
-  for (uint32_t number = 0; number < kKeys; ++number)
+  for (uint32_t number = 0; number < 2 * kKeys; ++number)
     requests.push_back(encode_request(operation, number));
   return requests;
 }
@@ -303,14 +308,14 @@ int main(int count, char** arguments) {
   const std::string operation = count >= 2 ? arguments[1] : "";
   const std::string nodes = count >= 3 ? arguments[2] : "1";
   const std::string write_quorum = count >= 4 ? arguments[3] : "1";
-  const bool is_redis = !vordb::redis_command(operation, "").empty();
+  const bool is_redis = !vordb::redis_command(operation, "", 0).empty();
   const bool is_known = is_redis || operation == "get" || operation == "put" ||
                         operation == "increment" || operation == "set_add";
   if (!is_known || count > 4 || (nodes != "1" && nodes != "3") ||
       (write_quorum != "1" && write_quorum != "2")) {
     std::fprintf(stderr,
-                 "usage: vordb-request-cost get|put|increment|set_add|GET|SET|SETEX|INCR|HSET "
-                 "[NODES: 1|3 [W: 1|2]]\n");
+                 "usage: vordb-request-cost get|put|increment|set_add|GET|SET|SETEX|INCR|HSET|"
+                 "LPUSH|RPOP|ZADD [NODES: 1|3 [W: 1|2]]\n");
     return 2;
   }
   const std::vector<std::string> requests = vordb::requests_of(operation);
@@ -318,6 +323,8 @@ int main(int count, char** arguments) {
   if (is_redis) cluster.create_database();
   // Warm up, because the first access to a key costs more than later ones.
   const std::string write = operation == "get" ? "put" : operation == "GET" ? "SET" : operation;
+  if (operation == "RPOP")  // no list becomes empty
+    cluster.serve(vordb::requests_of("LPUSH"), vordb::kMeasuredRequests + 3 * vordb::kKeys);
   cluster.serve(vordb::requests_of(write), 2 * vordb::kKeys);
   cluster.begin_measurement();
   cluster.serve(requests, vordb::kMeasuredRequests);

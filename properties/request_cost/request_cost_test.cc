@@ -69,12 +69,12 @@ TEST_CASE("request cost: no native request exceeds its recorded instruction coun
 
 TEST_CASE("request cost: no local Redis command exceeds its recorded count by more than 3%" *
           doctest::test_suite("long") * doctest::skip(!kIsRecorded)) {
-  CHECK(check_recorded_counts("[A-Z]+") == 5);
+  CHECK(check_recorded_counts("[A-Z]+") == 8);
 }
 
 TEST_CASE("request cost: no replicated Redis command exceeds its recorded count by more than 3%" *
           doctest::test_suite("long") * doctest::skip(!kIsRecorded)) {
-  CHECK(check_recorded_counts("[A-Z]+ 3") == 5);
+  CHECK(check_recorded_counts("[A-Z]+ 3") == 8);
 }
 
 }  // namespace vordb::properties::request_cost_test
