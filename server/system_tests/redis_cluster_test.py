@@ -1,4 +1,4 @@
-"""Tests that several nodes act as one Redis: commands, scripts, RENAME and pub/sub, also during restarts."""
+"""Tests that several nodes act as one Redis: commands, scripts, blocking, RENAME and pub/sub, also during restarts."""
 
 import contextlib
 import itertools
@@ -111,6 +111,49 @@ class ClusterTest(RedisTest):
         self.start_nodes([self.nodes[1]])
         other = self.connect(self.nodes[1].redis_port)
         wait_until("the other node has the data", lambda: other.call("MGET", *range(20)) == [b"1"] * 20)
+
+    def test_blocked_clients(self):
+        clients = self.start()
+
+        def wait_for_blocked(index, count):
+            wait_until(f"{count} clients are blocked",
+                       lambda: b"blocked_clients:%d\r\n" % count in clients[index].call("INFO", "clients"))
+            self.assertEqual(clients[index].call("CLIENT", "LIST").count(b" flags=b "), count)
+
+        def block(index):
+            waiter = self.connect(self.nodes[index].redis_port)
+            waiter.socket.sendall(encode("BRPOP", "other", "queue", 0))
+            wait_for_blocked(index, 1)
+            time.sleep(0.3)  # a client counts as blocked before its waiter has reached the home
+            return waiter
+
+        for number, waiter in enumerate([block(index) for index in (2, 0, 1)]):
+            clients[number].call("LPUSH", "queue", number)
+            self.assertEqual(plain(waiter.read()), [b"queue", b"%d" % number])
+
+        gone, waiter = block(0), block(1)
+        gone.close()
+        wait_for_blocked(0, 0)
+        clients[2].call("LPUSH", "queue", "first", "second")
+        self.assertEqual([plain(waiter.read()), clients[2].call("RPOP", "queue", 2)], [[b"queue", b"first"], [b"second"]])
+
+        waiter = block(0)
+        self.nodes[0].process.terminate()
+        self.assertEqual((waiter.input.read(), self.nodes[0].process.wait()), (b"*-1\r\n", 0))
+
+    def test_the_ttl_of_a_database_changes_in_place(self):
+        clients, keys = self.start(), itertools.count()
+        clients[0].call("RPUSH", "old", 1)
+
+        def ttl_of_new_key(client):
+            return client.pipeline([["RPUSH", key := next(keys), 1], ["TTL", key]])[1][1]
+
+        for ttl, expected in (5000, range(4000, 5001)), (0, [-1]):
+            self.nodes[1].cli("bucket", "update", "redis-0", "--ttl", ttl)
+            wait_until(f"the TTL is {ttl}", lambda: all(ttl_of_new_key(each) in expected for each in clients * 5))
+            clients[2].call("SET", "own", 1, "EX", 90_000)
+            self.assertGreater(clients[0].call("TTL", "own"), 80_000)
+            self.assertEqual(clients[0].call("TTL", "old"), -1)
 
     def test_scripts(self):
         a, b, c = self.start()

@@ -11,14 +11,14 @@ import unittest
 from redis_harness import RedisTest, contents
 
 SEED = int(os.environ.get("VORDB_REDIS_SEED", 1))
-COMMANDS = int(os.environ.get("VORDB_REDIS_COMMANDS", 8000))
+COMMANDS = int(os.environ.get("VORDB_REDIS_COMMANDS", 12000))
 
 NOW = int(time.time())
 LIMITS = [2**63 - 1, 2**63 - 2, -2**63, -2**63 + 1, 2**63, 2**62, -2**62]
 NOT_INTEGERS = ["", " 1", "1 ", "+1", "01", "-0", "1.5", "abc", "1e2", "0x10"]
+KEYS = ["a", "b", "c", "{a}d", "", b"\x00\xff\r\n"]
 # The values of each kind of argument. Deadlines are either past or more than a day away.
 VALUES = {
-    "key": ["a", "b", "c", "{a}d", "", b"\x00\xff\r\n"],
     "member": ["x", "y", "z", "1", "2", "", b"\xff\x00"],
     "value": ["v", "", "0", "5", "-7", "10", "3.25", "1e3", b"\x00\xfe", "w" * 300, *LIMITS[:3], *NOT_INTEGERS[:6]],
     "integer": [0, 1, 1, -1, 2, 7, -12, 1000, *LIMITS, *NOT_INTEGERS[:4]],
@@ -41,9 +41,24 @@ VALUES = {
                "return cjson.encode({1.5, {}, {a = '/\\n'}, cjson.decode('[null, {\"b\": 1e2}]')})",
                "return bit.tohex(bit.bxor(5, 3), 2)", "#!lua flags=no-writes\nreturn redis.call('del', KEYS[1])"],
     "numkeys": [1, 2, 2, 0, 3, "x"],
+    "index": [0, 0, 0, 1, 1, 2, 3, 5, 100, -1, -1, -1, -2, -3, -100, 2**63 - 1, -2**63, "x"],
+    "few": [1, 1, 2, 2, 3, 100, 0, -1, "x"],
+    "rank": [1, 2, 3, -1, -2, 0, 2**63 - 1, "x"],
+    "end": [*["LEFT", "right"] * 5, "UP"],
+    "side": [*["BEFORE", "after"] * 5, "AT"],
+    "extreme": [*["MIN", "max"] * 5, "MID"],
+    "timeout": [*["0.005"] * 8, -1, "x"],
+    # No score and no product with a weight is -0, which VorDB stores as 0.
+    "score": [0, 1, 1, 2, 2, 3, -1, "0.1", "-2.5", "1e2", "1e300", "5e-300", "inf", "-inf", "+inf", "nan", "1e999", "", "x"],
+    "weight": [1, 1, 2, 3, "0.5", "inf", "nan", "x"],
+    "aggregate": ["SUM", "min", "MAX", "AVG"],
+    "min": ["-inf", "-inf", "(-inf", -1, 0, "(0", 1, "(1", "0.1", 3, "inf", "nan", "[1"],
+    "max": ["+inf", "inf", "(inf", 100, 3, "(3", 2, "(2", 1, "(0.1", "-inf", "(", "x"],
+    "from": ["-", "-", "-", "[", "(", "[1", "(2", "[x", "(x", "+", "x"],
+    "to": ["+", "+", "+", "[z", "(z", "[xx", "(y", "[2", b"(\xff\x00", "-", "", "+x"],
 }
-# Lowercase words are kinds of arguments. Each argument in brackets is omitted half of the time.
-TEMPLATES = """
+# Lowercase words are kinds of arguments, and `same` repeats the key. Each argument in brackets is omitted half of the time.
+GENERAL = """
 GET key; SET key value; SET key value; SET key value [NX] [GET] [KEEPTTL]; SET key value [XX] [GET] EX seconds
 SET key value PX ms [NX]; SET key value EXAT unix [XX]; SET key value [NX] [XX] PXAT unixms [KEEPTTL]
 SETNX key value; SETEX key seconds value; PSETEX key ms value; GETSET key value; GETDEL key
@@ -67,19 +82,76 @@ RENAME key key; RENAMENX key key; EVAL script 1 key [value]; EVAL script 1 key; 
 PUBLISH key value; PUBSUB NUMSUB [key]; PING [value]; ECHO value; NOSUCH [value] [value]; CLIENT SETNAME value; CLIENT GETNAME; CLIENT NOSUCH; CONFIG NOSUCH
 COMMAND GETKEYS MSET key value key value; FUNCTION FLUSH; EXEC; DISCARD
 """
-TEMPLATES = [part.split() for line in TEMPLATES.splitlines() for part in line.split(";") if part]
-UNORDERED = {"KEYS", "SMEMBERS", "SRANDMEMBER", "SPOP", "SINTER", "SUNION", "SDIFF", "HRANDFIELD", "SCAN", "SSCAN"}
+LISTS = """
+LPUSH key member [member] [value]; RPUSH key member [member] [value]; LPUSH key member member; RPUSH key member member member
+LPUSHX key member [member]; RPUSHX key member [member]; LPOP key [few]; RPOP key [few]; LLEN key; LINDEX key index
+LRANGE key index index; LRANGE key 0 -1; LSET key index value; LINSERT key side member member; LINSERT key side member value
+LREM key index member; LTRIM key index index; LPOS key member; LPOS key member RANK rank; LPOS key member COUNT few MAXLEN few
+LPOS key member RANK rank COUNT few; LMOVE key same end end; RPOPLPUSH key same; BLMOVE key same end end timeout
+BRPOPLPUSH key same timeout; BLPOP key [key] timeout; BRPOP key [key] timeout; LMPOP numkeys key key end
+LMPOP 1 key end COUNT few; BLMPOP timeout numkeys key key end; BLMPOP timeout 2 key key end COUNT few
+"""
+SORTED_SETS = """
+ZADD key score member; ZADD key score member score member; ZADD key 1 member 2 member 3 member; ZADD key 2 member 2 member
+ZADD key [NX] [GT] [CH] score member score member; ZADD key [XX] [LT] [CH] [INCR] score member
+ZADD key [NX] [XX] [GT] [LT] INCR score member [1]; ZINCRBY key score member; ZREM key member [member]; ZSCORE key member
+ZMSCORE key member [member]; ZCARD key; ZCOUNT key min max; ZRANK key member; ZREVRANK key member
+ZRANGE key index index [REV] [WITHSCORES]; ZRANGE key min max [BYSCORE] LIMIT index index [WITHSCORES]
+ZRANGE key max min BYSCORE REV [WITHSCORES]; ZREVRANGE key index index [WITHSCORES]; ZRANGEBYSCORE key min max [WITHSCORES]
+ZRANGEBYSCORE key min max LIMIT index few; ZREVRANGEBYSCORE key max min [WITHSCORES] LIMIT index index
+ZREMRANGEBYRANK key index index; ZREMRANGEBYSCORE key min max; ZPOPMIN key [few]; ZPOPMAX key [few]
+BZPOPMIN key [key] timeout; BZPOPMAX key [key] timeout; ZMPOP numkeys key key extreme; ZMPOP 1 key extreme COUNT few
+BZMPOP timeout 2 key key extreme COUNT few; ZSCAN key 0 COUNT count MATCH pattern; ZRANDMEMBER key count [WITHSCORES]
+ZRANDMEMBER key [-2]; ZUNION numkeys key key [WITHSCORES]; ZUNION 2 key key WEIGHTS weight weight AGGREGATE aggregate WITHSCORES
+ZINTER numkeys key key [WITHSCORES]; ZINTER 2 key key WEIGHTS weight [weight] AGGREGATE aggregate WITHSCORES
+ZDIFF numkeys key key [WITHSCORES]; ZINTERCARD numkeys key key; ZINTERCARD 2 key key LIMIT few
+"""
+# Ranges of names are defined only if all scores are equal.
+NAME_RANGES = """
+ZADD key 0 member 0 member 0 member; ZLEXCOUNT key from to; ZRANGEBYLEX key from to; ZRANGEBYLEX key from to LIMIT index few
+ZREVRANGEBYLEX key to from; ZRANGE key to from BYLEX REV LIMIT index index; ZRANGE key from to BYLEX [WITHSCORES]
+ZREMRANGEBYLEX key from to
+"""
+# For keys of 25,000 elements. Each command visits more than 10,000 of them, or removes more than 1,000.
+PAGED = """
+LRANGE l 0 -1; LRANGE l 11000 -11000; LINDEX l 12000; LINDEX l -12000; LPOS l rare20000; LPOS l 3 RANK -1600 COUNT 0
+LPOS l rare20000 MAXLEN 15000; LSET l 12345 set; LINSERT l AFTER rare15000 new; LINSERT l BEFORE none new; LREM l 1500 1
+LREM l -1500 2; LREM l 0 3; LPOP l 1500; RPOP l 1500; LMPOP 2 none l LEFT COUNT 1100; BLMPOP 1 1 l RIGHT COUNT 1100
+LTRIM l 1200 -1300; LLEN l; LRANGE l 0 -1; RPOP l 30000; EXISTS l
+ZRANGE z 0 -1 WITHSCORES; ZREVRANGE z 11000 -11000; ZRANGEBYSCORE z (10 8000 LIMIT 10500 10500; ZCOUNT z 100 (8900
+ZREVRANGEBYSCORE z 8000 -inf WITHSCORES; ZRANK z 12158; ZREVRANK z 12158; ZLEXCOUNT names [00100 (24000
+ZRANGEBYLEX names (00100 + LIMIT 10500 -1; ZREVRANGEBYLEX names [24000 -; ZUNION 2 z names WITHSCORES
+ZINTER 2 z names WEIGHTS 2 3 WITHSCORES; ZDIFF 2 z names; ZINTERCARD 2 z names; ZREMRANGEBYRANK z 11000 13000
+ZREMRANGEBYSCORE z 1000 (2000; ZPOPMIN z 1500; ZPOPMAX z 1500; ZMPOP 1 z MAX COUNT 1100; BZMPOP 1 1 z MIN COUNT 1100; ZCARD z
+ZRANGE z 0 -1 WITHSCORES; ZREMRANGEBYLEX names [01000 (13000; ZRANGE names 0 -1; DEL z; ZREMRANGEBYRANK names 0 -1; EXISTS z names
+"""
+ANY_TYPE = "DEL key; TYPE key; EXPIRE key seconds; TTL key; RENAME key b"
+
+
+def parse(text):
+    return [part.split() for line in text.splitlines() for part in line.split(";") if part]
+
+
+# Templates and their keys. If all types shared the same keys, most replies would be WRONGTYPE.
+GROUPS = [(parse(GENERAL), KEYS), (parse(LISTS + ANY_TYPE), ["l", "l", "l", "m", "m", "a"]),
+          (parse(SORTED_SETS + ANY_TYPE), ["y", "y", "z", "z", "z", "c"]), (parse(NAME_RANGES), ["names"])]
+UNORDERED = {"KEYS", "SMEMBERS", "SRANDMEMBER", "SPOP", "SINTER", "SUNION", "SDIFF", "HRANDFIELD", "ZRANDMEMBER"}
+# Redis 7.0 rejects blocking commands in scripts.
 SCRIPTED = {"GET", "SET", "GETDEL", "APPEND", "INCR", "TYPE", "EXPIREAT", "SADD", "SREM", "SCARD", "SMISMEMBER", "HSET",
-            "HMGET", "HDEL", "HINCRBY", "HLEN", "HKEYS"}
+            "HMGET", "HDEL", "HINCRBY", "HLEN", "HKEYS",
+            *(words[0] for words in parse(LISTS + SORTED_SETS + NAME_RANGES) if words[1] == "key" and words[0][0] != "B")
+            } - {"ZSCAN", "ZRANDMEMBER"}
+# These either change a key visibly or not at all. Unlike VorDB, Redis also aborts after a write of the same value.
+AFTER_WATCH = parse("TYPE key; DEL key; DEL key; RPUSHX key member; LPOP key; LREM key 0 member; ZPOPMIN key; ZREM key member; UNWATCH")
 RELATIVE_TIMES = {"TTL": 1, "EXPIRETIME": 1, "PTTL": 1000, "PEXPIRETIME": 1000}
 
 
-def random_command(rng, key=None):
-    words = [word.strip("[]") for word in rng.choice(TEMPLATES) if word[0] != "[" or rng.random() < 0.5]
-    command = [key if word == "key" and key is not None else
-               rng.choice(VALUES[word]) if word in VALUES and index else word for index, word in enumerate(words)]
+def random_command(rng, templates, keys):
+    command = []
+    for word in (word.strip("[]") for word in rng.choice(templates) if word[0] != "[" or rng.random() < 0.5):
+        command.append(command[1] if word == "same" else rng.choice(keys if word == "key" else VALUES.get(word, [word])))
     # Without its count, SPOP would remove different members on the two servers.
-    if rng.random() < 0.04 and command[0] not in ("SPOP", "SCAN", "SSCAN", "HSCAN", "COMMAND", "FUNCTION"):
+    if rng.random() < 0.04 and command[0] not in ("SPOP", "SCAN", "SSCAN", "HSCAN", "ZSCAN", "COMMAND", "FUNCTION"):
         command = command[:-1] if len(command) > 1 and rng.random() < 0.5 else command + ["extra"]
     return command
 
@@ -93,12 +165,16 @@ def in_script(rng, command):
 
 def random_batch(rng):
     """Returns one command, a pipeline on one key, or a transaction."""
-    key, choice = rng.choice(VALUES["key"]), rng.random()
+    (templates, keys), choice = rng.choices(GROUPS, [8, 3, 4, 1])[0], rng.random()
     if choice < 0.85:
-        return [in_script(rng, random_command(rng))]
-    commands = [in_script(rng, random_command(rng, key if choice < 0.96 else None)) for _ in range(rng.randint(0, 5))]
+        return [in_script(rng, random_command(rng, templates, keys))]
+    keys, watch = [rng.choice(keys)] if choice < 0.97 else keys, []
+    if 0.94 < choice < 0.97:
+        watch = [["WATCH", *keys], random_command(rng, AFTER_WATCH, keys)]
+        templates = [words for words in templates if words[0] in SCRIPTED]
+    commands = [in_script(rng, random_command(rng, templates, keys)) for _ in range(rng.randint(0, 5))]
     commands = [command for command in commands if command[0] not in ("EXEC", "DISCARD")]
-    return commands if choice < 0.9 else [["MULTI"], *commands, [rng.choice(["EXEC"] * 9 + ["DISCARD"])]]
+    return commands if choice < 0.89 else [*watch, ["MULTI"], *commands, [rng.choice(["EXEC"] * 9 + ["DISCARD"])]]
 
 
 def normalize(command, reply):
@@ -106,13 +182,13 @@ def normalize(command, reply):
     name, (kind, content) = command[0], reply
     if kind in "-+" or content is None:
         return reply
-    if name in ("RANDOMKEY", "SRANDMEMBER", "HRANDFIELD") and command[2:3] != [100]:
+    if name in ("RANDOMKEY", "SRANDMEMBER", "HRANDFIELD", "ZRANDMEMBER") and command[2:3] != [100]:
         return kind, len(content) if isinstance(content, list) else "any"
-    if name in ("SCAN", "SSCAN"):
-        return kind, [content[0], normalize(["KEYS"], content[1])]
+    if name in ("SCAN", "SSCAN", "ZSCAN"):
+        return kind, [content[0], normalize(["KEYS", "WITHSCORES"] if name == "ZSCAN" else ["KEYS"], content[1])]
     if name not in UNORDERED:
         return reply
-    is_flat_map = "WITHVALUES" in command and content and content[0][0] == "$"
+    is_flat_map = command[-1] in ("WITHVALUES", "WITHSCORES") and content and content[0][0] == "$"
     return kind, sorted(zip(content[::2], content[1::2]) if is_flat_map else content)
 
 
@@ -132,16 +208,16 @@ def are_equivalent(command, ours, theirs):
 def flatten(batch, replies):
     """Pairs each command of a transaction with its part of the reply to EXEC."""
     pairs = list(zip(batch, replies))
-    if len(batch) > 1 and batch[-1] == ["EXEC"] and replies[-1][0] == "*":
-        pairs[-1:] = zip(batch[1:-1], replies[-1][1], strict=True)
+    if len(batch) > 1 and batch[-1] == ["EXEC"] and isinstance(replies[-1][1], list):
+        pairs[-1:] = zip(batch[batch.index(["MULTI"]) + 1:-1], replies[-1][1], strict=True)
     return pairs
 
 
 class CompatibilityTest(RedisTest):
     def setUp(self):
         super().setUp()
-        # With a longer value, Redis would lose the order of a hash's fields.
-        self.redis_port = self.start_redis("--hash-max-listpack-value", 100_000)
+        # With a longer value, Redis would lose the order of a hash's fields. It checks timeouts `hz` times per second.
+        self.redis_port = self.start_redis("--hash-max-listpack-value", 100_000, "--hz", 500)
         info = self.connect(self.redis_port).call("INFO", "server").decode()
         if "redis_version:7.0." not in info:
             self.skipTest("the replies of Redis 7.0 are the reference")
@@ -178,6 +254,20 @@ class CompatibilityTest(RedisTest):
         nodes[0].cli("bucket", "create", "redis-2", "--type", "redis", "--consistency", "consistent")
         for protocol in 2, 3:  # also the numbers of the databases
             self.compare([node.redis_port for node in nodes], protocol, COMMANDS // 4)
+
+    def test_commands_that_run_in_pages(self):
+        nodes = self.start_cluster(3, "--durability", "buffered")
+        numbers = range(25_000)
+        fill = [["RPUSH", "l", *(n % 7 if n % 5000 else f"rare{n}" for n in numbers)],
+                ["ZADD", "z", *(word for n in numbers for word in (n * 7919 % 9001, n))],
+                ["ZADD", "names", *(word for n in numbers for word in (0, f"{n:05}"))]]
+        rng, theirs = random.Random(SEED), self.connect(self.redis_port)
+        clients = [self.connect(node.redis_port) for node in nodes]
+        for number, command in enumerate(fill + parse(PAGED)):
+            ours, protocol = clients[number % 3], rng.choice([2, 3])
+            found, expected = (client.pipeline([["HELLO", protocol], command])[1] for client in (ours, theirs))
+            # assertEqual would take minutes to describe the difference.
+            self.assertTrue(found == expected, f"{command[:9]}:\nRedis: {str(expected)[:300]}\nVorDB: {str(found)[:300]}")
 
     def test_malformed_and_inline_requests(self):
         (node,) = self.start_cluster(1)

@@ -160,7 +160,9 @@ def contents(client):
     result = {}
     for key in client.call("KEYS", "*"):
         kind = client.call("TYPE", key)
-        value = client.call({b"set": "SMEMBERS", b"hash": "HGETALL"}.get(kind, "GET"), key)
+        name, *arguments = {b"set": ["SMEMBERS"], b"hash": ["HGETALL"], b"list": ["LRANGE", 0, -1],
+                            b"zset": ["ZRANGE", 0, -1, "WITHSCORES"]}.get(kind, ["GET"])
+        value = client.call(name, key, *arguments)
         if kind == b"hash":
             value = dict(zip(value[::2], value[1::2]))
         result[key] = kind, set(value) if kind == b"set" else value, client.call("PEXPIRETIME", key)

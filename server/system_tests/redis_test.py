@@ -1,5 +1,6 @@
 """Tests the Redis port of real nodes: Debian's clients, security, faults, dump, load and import."""
 
+import json
 import os
 import pty
 import re
@@ -116,18 +117,18 @@ class CommandTest(RedisTest):
         (node,) = self.start_cluster(1)
         client = self.connect(node.redis_port)
         client.pipeline([["CLIENT", "SETNAME", "shop"], ["GET"], ["GET", "k"], ["CLIENT", "TRACKING", "on"], ["s3cret"],
-                         *[["LPUSH", "l", 1]] * 3, ["EVAL", "redis.call('GET', KEYS[2])", 2, "a", "b"],
+                         *[["PFADD", "l", 1]] * 3, ["EVAL", "redis.call('GET', KEYS[2])", 2, "a", "b"],
                          ["MULTI"], ["EVAL", "redis.call('XADD', KEYS[1])", 1, "k"], ["EXEC"]])
-        self.assertIn("'ZADD'", client.call("EVAL", "redis.call('ZADD', KEYS[1], 1, 1)", 1, "k"))
-        catching = "redis.pcall('RPUSH', KEYS[1], 1) pcall(redis.call, 'CLIENT', 'PAUSE', 1) return 5"
+        self.assertIn("'GEOADD'", client.call("EVAL", "redis.call('GEOADD', KEYS[1], 1, 1)", 1, "k"))
+        catching = "redis.pcall('XLEN', KEYS[1], 1) pcall(redis.call, 'CLIENT', 'PAUSE', 1) return 5"
         self.assertEqual(client.call("EVAL", catching, 1, "k"), 5)
         self.assertIn("no keyspace notifications", client.call("PSUBSCRIBE", "__keyspace@0__:*"))
-        counts = {"lpush": 3, "zadd": 1, "xadd": 1, "client|tracking": 1, "other": 1, "keyspace notifications": 1,
-                  "scripts on several keys": 1, "rpush": 1, "client|pause": 1}
+        counts = {"pfadd": 3, "geoadd": 1, "xadd": 1, "client|tracking": 1, "other": 1, "keyspace notifications": 1,
+                  "scripts on several keys": 1, "xlen": 1, "client|pause": 1}
         self.assertEqual({name: node.metric("vordb_redis_unsupported_total", f'"{name}"') for name in counts}, counts)
         log = self.directory / "node1.log"
         wait_until("the last one is logged", lambda: "shop used 'keyspace notifications'" in log.read_text())
-        self.assertEqual(log.read_text().count("shop used 'lpush'"), 1)
+        self.assertEqual(log.read_text().count("shop used 'pfadd'"), 1)
         self.assertRegex(node.cli("check", status=1), r"'client\|tracking'\s+by\s+127.0.0.1:\d+\s+shop")
         self.assertRegex(client.call("INFO", "commandstats"),
                          rb"(?s)cmdstat_get:calls=1,[^\r]*,rejected_calls=1,failed_calls=0.*cmdstat_client\|setname:calls=1,")
@@ -358,6 +359,10 @@ class TransferTest(RedisTest):
             ["SET", "", ""], ["SET", b"\xff\x00", b"\xfe", "PXAT", self.DEADLINE], ["INCRBY", "n", -5],
             ["SADD", "set", "a", ""], ["SADD", "large set", *many], ["PEXPIREAT", "large set", self.DEADLINE],
             ["HSET", "hash", "a", "", "", "b"], ["HINCRBY", "hash", "n", 3], ["PEXPIREAT", "hash", self.DEADLINE],
+            ["RPUSH", "list", "b", "", "b"], ["LPUSH", "list", "c"], ["RPUSH", "long elements", "v" * 7_000_000, "w"],
+            ["RPUSH", "large list", *many * 9], ["PEXPIREAT", "large list", self.DEADLINE],
+            ["ZADD", "ranks", "-inf", "", 0.1, "a", 5e-324, "b"], ["PEXPIREAT", "ranks", self.DEADLINE],
+            ["ZADD", "large ranks", *(word for n, name in enumerate(many) for word in (n % 7 / 3, name))],
             ["HSET", "large hash", *many, "long", "v" * 2_000_000], *(["SET", f"k{n}", n] for n in range(1200))])
         self.assertNotIn("-", [kind for kind, _ in replies])
         return contents(client)
@@ -374,6 +379,37 @@ class TransferTest(RedisTest):
             self.assertIn("is not empty", target.cli("load", dump, status=3, cwd=self.directory))
             target.cli("load", dump, "--replace", "--yes", cwd=self.directory)
             self.assertEqual(contents(client), expected)
+
+    def test_a_resumed_load_neither_repeats_nor_reorders_list_elements(self):
+        (node,) = self.start_cluster(1)
+        client = self.connect(node.redis_port)
+        elements = [str(number) for number in range(3000)]
+        lines = [json.dumps({"bucket": "redis-0", "key": "queue", "list": part}) + "\n"
+                 for part in (elements[:1000], elements[1000:])]
+        # A pipe is not verified in advance, so this load fails after it has written the first line.
+        command = [str(word) for word in node.cli_command("load", "--state", self.directory / "state")]
+        result = subprocess.run(command, input=lines[0] + "{", text=True, capture_output=True, env=ENVIRONMENT)
+        self.assertIn("--resume", result.stderr)
+        self.assertEqual(client.call("LLEN", "queue"), 1000)
+        client.call("RPUSH", "queue", *elements[1000:1999])  # as if the next request had been applied too
+        (self.directory / "dump").write_text("".join(lines))
+        node.cli("--timeout-ms", 2000, "load", self.directory / "dump", "--state", self.directory / "state", "--resume")
+        self.assertEqual(client.call("LRANGE", "queue", 0, -1), [element.encode() for element in elements])
+
+    def test_load_keeps_permanent_keys_of_a_database_with_a_ttl(self):
+        (node,) = self.start_cluster(1)
+        client = self.connect(node.redis_port)
+        client.call("SET", "permanent", 1)
+        node.cli("bucket", "update", "redis-0", "--ttl", 600)
+        client.pipeline([["RPUSH", "default", 1], ["SET", "later", 1, "PXAT", self.DEADLINE]])
+        expected = contents(client)
+        node.cli("dump", "redis-0", "-o", self.directory / "dump")
+        node.cli("bucket", "create", "redis-1", "--type", "redis", "--ttl", 600)
+        command = ["load", "dump", "--bucket", "redis-0", "--into", "redis-1"]
+        self.assertIn("permanent in the dump would expire", node.cli(*command, status=3, cwd=self.directory))
+        self.assertIn("bucket update redis-1 --ttl 600", node.cli(*command, "--replace", "--yes", cwd=self.directory))
+        client.call("SELECT", 1)
+        self.assertEqual(contents(client), expected)
 
     def test_load_replaces_a_database_that_clients_are_reading(self):
         nodes = self.start_cluster(3)
@@ -410,7 +446,7 @@ class TransferTest(RedisTest):
         self.assertIn("all keys of the bucket redis-0", node.cli("import-redis", url, "--replace", status=2))
         self.assertIn("has no keys",
                       node.cli("import-redis", url + "/1", "--into", "redis-0", "--replace", "--yes", status=3))
-        for command in ["RPUSH", "list", 1], ["SET", "k" * 100_000, 1], ["SADD", "s", *range(5000), "m" * 2_000_000]:
+        for command in ["XADD", "x", "*", 1, 1], ["SET", "k" * 100_000, 1], ["SADD", "s", *range(5000), "m" * 2_000_000]:
             self.connect(port).pipeline([["SELECT", 1], command])
             self.assertIn("can be imported",
                           node.cli("import-redis", url + "/1", "--into", "redis-0", "--replace", "--yes", status=3))
@@ -428,7 +464,7 @@ class TransferTest(RedisTest):
         client.call("SET", "old", 1)
         command = [str(word) for word in node.cli_command("import-redis", f"redis://127.0.0.1:{port}", "--replace")]
         for change in ["FLUSHALL"], ["DEL", "new"]:
-            source.pipeline([["SET", "new", 1], ["RPUSH", "list", 1]])
+            source.pipeline([["SET", "new", 1], ["XADD", "stream", "*", 1, 1]])
             keyboard, terminal = pty.openpty()
             self.addCleanup(os.close, keyboard)
             process = subprocess.Popen(command, stdin=terminal, stdout=terminal, stderr=terminal, env=ENVIRONMENT)
@@ -475,14 +511,15 @@ class TransferTest(RedisTest):
         source = self.connect(port)
         source.pipeline([["AUTH", "p@ss"], ["SELECT", 3]])
         expected = self.fill(source)
-        source.pipeline([["RPUSH", "queue", 1], ["ZADD", "ranks", 1, "a"], ["SET", "huge", b"v" * 8_000_001],
+        source.pipeline([["XADD", "stream", "*", 1, 1], ["SET", "huge", b"v" * 8_000_001],
+                         ["RPUSH", "queue", *range(3000), b"v" * 8_000_001],
                          ["SADD", "wide", *range(3000), b"m" * 1_000_001]])
         (node,) = self.start_cluster(1)
         self.assertIn("WRONGPASS", node.cli("import-redis", f"redis://:wrong@127.0.0.1:{port}", status=3))
         url = f"redis://:p%40ss@127.0.0.1:{port}/3"
         output = node.cli("import-redis", url, status=7)
         self.assertRegex(output, f"imported {len(expected)} keys into redis-3 .* skipped 4")
-        for key in "queue", "ranks", "huge", "wide":
+        for key in "stream", "queue", "huge", "wide":
             self.assertIn(f'skipped the key "{key}"', output)
         client = self.connect(node.redis_port)
         client.call("SELECT", 3)
@@ -548,7 +585,7 @@ class TransferTest(RedisTest):
         port = self.start_redis()
         source = self.connect(port)
         source.pipeline([["HSET", "session", "a", 1, "token", 2], ["HSET", "plain", "a", 1],
-                         ["SET", "changing", "v" * 1_000_000]])
+                         ["SET", "changing", "v" * 1_000_000], ["RPUSH", "queue", *range(3000)]])
         changes = iter(range(1000))
 
         def emulate(command, reply):
@@ -559,12 +596,15 @@ class TransferTest(RedisTest):
                 return "*", [(":", 5000 if field == b"token" else -1) for field in command[4:]]
             if command[0] == b"GETRANGE":
                 source.call("SETRANGE", "changing", 0, next(changes))
+            if command[0] == b"LRANGE":
+                source.call("LPOP", "queue")
             return None
 
         (node,) = self.start_cluster(1)
         output = node.cli("import-redis", f"redis://127.0.0.1:{self.start_proxy(port, emulate)}", status=7)
         self.assertIn('the hash "session" has fields with a TTL', output)
         self.assertIn('skipped the key "changing"', output)
+        self.assertIn('skipped the key "queue"', output)
         self.assertNotIn("plain", output)
 
     def test_import_hides_a_password_in_the_url(self):
