@@ -266,8 +266,10 @@ struct HomeProbe {
   bool wants_clock = false;        // it responds at once, even if it cannot confirm yet
   crdt::VnodeClock clock = {};     // it confirms once it durably has these dots,
   uint64_t required_ms = 0;        // and its HLC cannot return to before this time
+  uint64_t bound_ms =
+      0;  // the sender asks to stamp its writes up to this time (H11); 0: it has none
   VORDB_FIELDS(HomeProbe, from, placement, id, home_epoch, is_for_quorum, partition_version,
-               wants_clock, clock, required_ms)
+               wants_clock, clock, required_ms, bound_ms)
 };
 
 struct HomeStatus {
@@ -280,8 +282,10 @@ struct HomeStatus {
   std::optional<uint64_t> ready_epoch = {};
   bool is_for_quorum = false;  // `clock` then has only the durable dots of the sender's site
   bool is_confirmed = false;   // see HomeProbe
+  // The highest HomeProbe::bound_ms that the sender has granted. For a quorum, it is also durable.
+  uint64_t bound_ms = 0;
   VORDB_FIELDS(HomeStatus, from, placement, id, clock, hlc, ready_epoch, is_for_quorum,
-               is_confirmed)
+               is_confirmed, bound_ms)
 };
 
 // Coordinator -> shard 0 of another member: a Redis command that concerns no key
@@ -484,13 +488,15 @@ struct ShardReport {
   uint64_t snapshot_bytes = 0;
   // While stopping, the homes to give away. Otherwise those to claim.
   std::vector<HomeMove> home_moves = {};
+  // The moves that keep fenced databases available (H11), unless other members disagree.
+  std::vector<HomeMove> home_replacements = {};
   std::vector<BucketId> written_databases = {};  // the unopened databases that have data (H9)
 
   bool operator==(const ShardReport&) const = default;
   VORDB_FIELDS(ShardReport, shard, shards, epoch, is_paused, caught_up_vnodes, drained_partitions,
                complete_placements, has_data, has_corruption, has_corrupt_move, has_passed_barrier,
                lags_ms, is_stopping, awaits_handover, is_catching_up, missing_dots, snapshot_bytes,
-               home_moves, written_databases)
+               home_moves, home_replacements, written_databases)
 };
 
 using Message =

@@ -176,7 +176,7 @@ void KeyLister::request_at_home(OpId op, const OwnerSets& sets, KeyList&& list) 
   // Near the deadline, give up on a silent home, so that another owner can still respond.
   if (turn.env.clock.monotonic_us() >= state_of(part.listing).fallback_us(turn))
     part.home.abandon_executor(sets, turn);
-  const NodeNumber to = part.home.choose(sets, list.placement, turn);
+  const NodeNumber to = part.home.choose(sets, list.placement, list.bucket, turn);
   list.home_role = part.home.role();
   list.partition_version = sets.partition_version;
   if (to != 0) turn.outbox.push_back(to_owner(to, std::move(list), turn));

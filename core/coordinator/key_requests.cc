@@ -78,7 +78,7 @@ std::optional<CachedKey> KeyRequests::find_cached(const ClientRequest& request,
   read.wants_context = !types::data_type(bucket).layout().runs_programs;
   read.needs_members = needs_members;
   const bool local_suffices = is_sole_owner(read.placement, turn) ||
-                              (!is_strict(bucket) && is_local_quorum(read.placement, turn));
+                              (!bucket.is_strict() && is_local_quorum(read.placement, turn));
   // `all_replicas` needs every owner, so this node must be the only one. Its reply must also have a
   // causal context, which a cached Redis reply lacks.
   if (request.all_replicas && !(read.wants_context && is_sole_owner(read.placement, turn)))

@@ -25,7 +25,7 @@ Observation* observation_of(RequestState& pending, const Turn& turn) {
 // It is not needed with a single member, if W + R > N makes mutations read a quorum first
 // (C16), or for Redis (`runs_programs`), where one owner orders the commands on a key.
 bool uses_node_context(const Bucket& bucket, const Turn& turn) {
-  return turn.configuration.members.size() > 1 && !is_strict(bucket) &&
+  return turn.configuration.members.size() > 1 && !bucket.is_strict() &&
          !types::data_type(bucket).layout().runs_programs;
 }
 

@@ -116,7 +116,7 @@ uint8_t Reader::plan_merge(AdmittedRequest& request, const Bucket& bucket,
   }
   const uint8_t r = uint8_t(request.r == 0 ? bucket.config.read_quorum : request.r);
   // A request with an r below the bucket's R gets no consistency guarantee.
-  quorum.client_read.is_strict = is_strict(bucket) && r >= bucket.config.read_quorum &&
+  quorum.client_read.is_strict = bucket.is_strict() && r >= bucket.config.read_quorum &&
                                  !(r == 1 && is_sole_owner(read.placement, turn));
   // A backup with r = 1 must work when only one replica is left, so it does not wait for W owners.
   if (request.all_replicas && request.r == 1) quorum.client_read.is_strict = false;
@@ -144,6 +144,9 @@ void Reader::start(AdmittedRequest&& request, const Bucket& bucket) {
   turn.cache.prefetch(read.key_hash);
   read.placement = placement_of(bucket, request.key, read.key_hash, turn.configuration);
   if (std::optional<ClientError> error = check_quorum(request, bucket, read.placement, turn))
+    return reject(request, *std::move(error));
+  if (std::optional<ClientError> error =
+          needs_home(request) ? check_fenced_home(bucket.id, read.placement, turn) : std::nullopt)
     return reject(request, *std::move(error));
   RequestState pending = make_key_state(request, bucket, read.placement);
   // The HLC never decreases, so setting the wall clock back does not revive an expired key.
@@ -207,7 +210,8 @@ void Reader::read_next_replica(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
   if (quorum.home.is_required()) {
-    const NodeNumber executor = quorum.home.choose(quorum.sets, pending.placement, turn);
+    const NodeNumber executor =
+        quorum.home.choose(quorum.sets, pending.placement, quorum.read.bucket, turn);
     schedule_home_retry(pending);
     if (executor != 0) send_reads(op, quorum.sets.bit(executor));
     return;
@@ -250,7 +254,7 @@ void Reader::retry_at_home(OpId op) {
     home.abandon_executor(quorum.sets, turn);
   // Another executor or role needs a new attempt. Otherwise the request is resent under its ID.
   const std::pair before(home.executor(), home.role());
-  home.choose(quorum.sets, pending.placement, turn);
+  home.choose(quorum.sets, pending.placement, quorum.read.bucket, turn);
   if (before != std::pair(home.executor(), home.role()))
     return read(renew_id(op), ReadStep::kQuery);
   schedule_home_retry(pending);

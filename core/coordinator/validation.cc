@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/cluster/access/authorization.h"
 #include "core/cluster/config/acceptors.h"
+#include "core/coordinator/state/home_route.h"
 #include "core/coordinator/state/routing.h"
 #include "core/types/data_type.h"
 
@@ -227,6 +228,8 @@ std::optional<ClientError> check_mutation(const ClientRequest& request, const Bu
     return rejected(ErrorCode::kBadRequest, "the context belongs to a key in another partition",
                     "use the context from a response for the same key");
   }
+  if (std::optional<ClientError> error = check_fenced_home(bucket.id, mutation.placement, turn))
+    return error;
   return check_quorum(request, bucket, mutation.placement, turn);
 }
 

@@ -110,7 +110,7 @@ uint8_t delegate_quorums(const Bucket& bucket, uint8_t w, KeyMutation& mutation,
                          RequestState& pending, const Turn& turn) {
   const bool is_sole = w == 1 && is_sole_owner(mutation.placement, turn);
   mutation.quorums =
-      is_strict(bucket) && !is_sole ? owner_quorums(bucket, /*r=*/0) : OwnerQuorums{};
+      bucket.is_strict() && !is_sole ? owner_quorums(bucket, /*r=*/0) : OwnerQuorums{};
   if (mutation.quorums.write == 0) return w;
   pending.quorum_bucket = 0;  // the mutator follows later increases of the bucket's quorums
   return 1;
@@ -160,7 +160,7 @@ void Writer::start(AdmittedRequest&& request, const Bucket& bucket) {
   const bool is_dependent =
       !type.layout().runs_programs && type.traits(mutation, bucket).depends_on_state;
   // If W + R > N, the mutator must act on the state of a read quorum (C16). A sole owner has it.
-  const bool read_first = !sole && is_dependent && is_strict(bucket);
+  const bool read_first = !sole && is_dependent && bucket.is_strict();
   // If W + R <= N, it must still supersede the writes that this node has shown to clients (D19). A
   // higher timestamp suffices for a register. Other types may need the writes on the mutator.
   mutation.uses_node_context = is_dependent && uses_node_context(bucket, turn);
@@ -262,7 +262,8 @@ void Writer::adopt_new_owners(OpId op) {
 // handles idempotency keys (D17), and it is not tried while it is suspected to have failed.
 NodeNumber Writer::choose_mutator(RequestState& pending) const {
   QuorumState& quorum = *pending.quorum;
-  if (quorum.home.is_required()) return quorum.home.choose(quorum.sets, pending.placement, turn);
+  if (quorum.home.is_required())
+    return quorum.home.choose(quorum.sets, pending.placement, quorum.read.bucket, turn);
   if (quorum.write->mutation.request_token.empty()) {
     return choose_replica(quorum.sets, quorum.sets.owners, quorum.tried_owners,
                           should_avoid_local(pending.placement), turn);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 
 #include "core/base/sort_unique.h"
 #include "core/cluster/config/homes.h"
@@ -52,6 +53,11 @@ bool should_claim(const vnode::Vnode& vnode, const vnode::Turn& turn) {
     return std::find(roles.owners.begin(), roles.owners.end(), node);
   };
   const vnode::ReplicaStatus& status = vnode.state().durable.status;
+  // A broken link to any member would make another owner take the home back (H11).
+  if (roles.has_fenced_database && std::ranges::any_of(turn.suspected_peers, [&](NodeNumber node) {
+        return turn.configuration.site_of(node) == roles.site;
+      }))
+    return false;
   return position(vnode.self().node) < position(roles.home.node) && roles.move_epoch == 0 &&
          status.is_complete && status.can_serve_reads &&
          !vnode.lags_behind_site(turn.suspected_peers) &&
@@ -59,6 +65,43 @@ bool should_claim(const vnode::Vnode& vnode, const vnode::Turn& turn) {
          std::all_of(roles.site_peers.begin(), roles.site_peers.end(), [&](NodeNumber peer) {
            return turn.is_available(peer) && vnode.state().peers.find(peer);
          });
+}
+
+// Whether the node and another member of its site cannot reach each other, although both are up.
+bool has_broken_link(NodeNumber node, const PeerHealth& peers, const Configuration& configuration) {
+  return std::ranges::any_of(peers.broken_links, [&](const PeerHealth::Link& link) {
+    return (link.first == node || link.second == node) &&
+           configuration.site_of(link.first) == configuration.site_of(link.second);
+  });
+}
+
+// H11. Returns the move that a fenced database needs, if any. All owners choose the same successor,
+// so that the first entry makes the proposals of the others obsolete.
+std::optional<HomeMove> plan_replacement(const vnode::Vnode& vnode, const vnode::Turn& turn,
+                                         const PeerHealth& peers) {
+  const vnode::Roles& roles = vnode.roles();
+  const NodeNumber self = vnode.self().node, home = roles.home.node;
+  const bool is_faulty = turn.is_clock_ahead || vnode.is_corrupt();
+  if (home == self && !is_faulty) {
+    if (!vnode.features().home.needs_failover(roles, turn)) return std::nullopt;
+    return HomeMove{vnode.id(), roles.partition_version, self, /*is_failover=*/true};
+  }
+  const bool has_failed = home == self || !turn.is_available(home);
+  if (!has_failed && !has_broken_link(home, peers, turn.configuration)) return std::nullopt;
+  std::optional<HomeMove> move;
+  for (const NodeNumber owner : roles.owners) {
+    const vnode::PeerView* view = vnode.state().peers.find(owner);
+    const bool is_complete = owner == self ? !is_faulty && vnode.state().durable.status.is_complete
+                                           : view && view->is_complete;
+    if (owner == home || !is_complete || !turn.is_available(owner) ||
+        turn.configuration.is_stopping(owner))
+      continue;
+    const bool is_connected = !has_broken_link(owner, peers, turn.configuration);
+    if (is_connected || (has_failed && !move))
+      move = {vnode.id(), roles.partition_version, owner, /*is_failover=*/has_failed};
+    if (is_connected) break;
+  }
+  return move;
 }
 
 // All vnodes count, because those with a database may wait for the transfers of the others.
@@ -73,7 +116,8 @@ void add_catch_up_progress(const VnodeSet& vnodes, ShardReport& report) {
 
 }  // namespace
 
-void add_homes(const VnodeSet& vnodes, const vnode::Turn& turn, ShardReport& report) {
+void add_homes(const VnodeSet& vnodes, const vnode::Turn& turn, const PeerHealth& peers,
+               ShardReport& report) {
   report.is_stopping = turn.is_stopping;
   const bool is_healthy = !turn.is_clock_ahead && !turn.is_disk_stalled && !report.has_corruption;
   if (turn.is_stopping) add_catch_up_progress(vnodes, report);
@@ -84,6 +128,10 @@ void add_homes(const VnodeSet& vnodes, const vnode::Turn& turn, ShardReport& rep
         report.written_databases.push_back(bucket);
     }
     const vnode::Roles& roles = vnode.roles();
+    if (roles.has_fenced_database && roles.is_owner && !vnode.state().is_erased()) {
+      if (const std::optional<HomeMove> move = plan_replacement(vnode, turn, peers))
+        report.home_replacements.push_back(*move);
+    }
     if (!roles.has_database || roles.site_peers.empty() || vnode.state().is_erased() ||
         vnode.is_corrupt() || !(roles.is_serving() || roles.is_draining))
       return;

@@ -8,6 +8,7 @@
 namespace vordb {
 
 // Sets the fields of `report` that concern homes and Redis databases.
-void add_homes(const VnodeSet& vnodes, const vnode::Turn& turn, ShardReport& report);
+void add_homes(const VnodeSet& vnodes, const vnode::Turn& turn, const PeerHealth& peers,
+               ShardReport& report);
 
 }  // namespace vordb

@@ -413,7 +413,7 @@ struct Shard::Call final : LocalVnodes {
     s.vnodes.add_to(out, *s.configuration);
     out.has_passed_barrier &= !has_no_vnodes(s.service);
     out.lags_ms = s.remote_lags_ms(env.clock.wall_ms());
-    add_homes(s.vnodes, vnode_turn(), out);
+    add_homes(s.vnodes, vnode_turn(), s.peer_health, out);
     if (env.buggify(ShardFaultPoint::kDelayShardReport)) return;
     const bool due = s.ticks >= s.last_report_tick + env.knobs.shard.report_ticks ||
                      env.buggify(ShardFaultPoint::kRepeatShardReport);

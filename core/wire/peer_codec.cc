@@ -237,6 +237,7 @@ void encode_body(const HomeProbe& from, pb::PeerMessage* out) {
   to->set_wants_clock(from.wants_clock);
   to_pb(from.clock, to->mutable_clock());
   to->set_required_ms(from.required_ms);
+  to->set_bound_ms(from.bound_ms);
 }
 
 void encode_body(const HomeStatus& from, pb::PeerMessage* out) {
@@ -247,6 +248,7 @@ void encode_body(const HomeStatus& from, pb::PeerMessage* out) {
   if (from.ready_epoch) to->set_ready_epoch(*from.ready_epoch);
   to->set_for_quorum(from.is_for_quorum);
   to->set_confirmed(from.is_confirmed);
+  to->set_bound_ms(from.bound_ms);
 }
 
 void encode_body(const Broadcast& from, pb::PeerMessage* out) {
@@ -425,7 +427,8 @@ absl::Status decode_body(const pb::PeerMessage& message, HomeProbe* to) {
   const pb::HomeProbe& from = message.home_probe();
   *to = {message.from_node(), placement_of(message),       from.id(),
          from.home_epoch(),   from.for_quorum(),           message.partition_version(),
-         from.wants_clock(),  clock_from_pb(from.clock()), from.required_ms()};
+         from.wants_clock(),  clock_from_pb(from.clock()), from.required_ms(),
+         from.bound_ms()};
   return absl::OkStatus();
 }
 
@@ -436,6 +439,7 @@ absl::Status decode_body(const pb::PeerMessage& message, HomeStatus* to) {
   if (from.has_ready_epoch()) to->ready_epoch = from.ready_epoch();
   to->is_for_quorum = from.for_quorum();
   to->is_confirmed = from.confirmed();
+  to->bound_ms = from.bound_ms();
   return absl::OkStatus();
 }
 

@@ -129,6 +129,18 @@ bool Configuration::has_database(uint8_t n) const {
   });
 }
 
+const Bucket* Configuration::fenced_database(BucketId id) const {
+  const auto at = buckets.find(id);
+  return at != buckets.end() && at->second.is_redis() && at->second.is_strict() ? &at->second
+                                                                                : nullptr;
+}
+
+bool Configuration::has_fenced_database(uint8_t n) const {
+  return std::any_of(buckets.begin(), buckets.end(), [&](const auto& row) {
+    return row.second.config.replication_n == n && fenced_database(row.first);
+  });
+}
+
 uint64_t Configuration::quorum_change_epoch() const {
   uint64_t latest = 0;
   for (const auto& [id, bucket] : buckets) {
@@ -467,7 +479,7 @@ bool has_valid_owners(const Configuration& configuration, const Partition& parti
   uint8_t previous_n = 0;
   for (const Home& home : local.homes) {
     if (home.n <= std::exchange(previous_n, home.n) || home.n > kMaxReplication ||
-        home.epoch > partition.partition_version)
+        home.epoch > partition.partition_version || home.failover_epoch > home.epoch)
       return false;
     if (home.node != 0 && !contains(first_n(local.owners, home.n), home.node)) return false;
   }
@@ -614,6 +626,7 @@ static void to_pb(const Partition& from, pb::PartitionRecord* to) {
       record->set_replication_n(home.n);
       record->set_node(home.node);
       record->set_epoch(home.epoch);
+      record->set_failover_epoch(home.failover_epoch);
     }
   }
 }
@@ -720,7 +733,8 @@ void partitions_from_pb(const pb::Configuration& from, Configuration* to) {
       site.next_owners.assign(record.next().begin(), record.next().end());
       site.idempotency_owner_since = record.idempotency_owner_since();
       for (const pb::HomeRecord& home : record.homes())
-        site.homes.push_back({uint8_t(home.replication_n()), home.node(), home.epoch()});
+        site.homes.push_back(
+            {uint8_t(home.replication_n()), home.node(), home.epoch(), home.failover_epoch()});
     }
     to->partitions.push_back(std::move(partition));
   }

@@ -22,6 +22,7 @@
 #include "core/api/users.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
+#include "core/cluster/config/quorum.h"
 
 namespace vordb {
 
@@ -61,6 +62,10 @@ struct Bucket {
   // key. Registers store their expiration time with the value instead.
   bool has_expiry_entries() const {
     return config.ttl_seconds > 0 && config.type != BucketType::kLww && !is_redis();
+  }
+  // Whether every read quorum overlaps every write quorum: W + R > N.
+  bool is_strict() const {
+    return quorums_overlap(config.write_quorum, config.read_quorum, config.replication_n);
   }
   bool is_redis() const { return config.type == BucketType::kRedis; }
   bool operator==(const Bucket&) const = default;
@@ -176,6 +181,9 @@ struct Configuration {
   const Bucket* unopened_database(std::string_view name) const;
   // Whether `buckets` has a Redis database with the replication factor `n`, or with any if it is 0.
   bool has_database(uint8_t n = 0) const;
+  // Returns the bucket if it is an opened Redis database with W + R > N (H11), and otherwise null.
+  const Bucket* fenced_database(BucketId id) const;
+  bool has_fenced_database(uint8_t n) const;  // with this replication factor
   // Whether a later configuration has created the bucket, so that its absence is no deletion. A
   // bucket's ID is the epoch of its creation.
   bool is_future_bucket(BucketId id) const { return id > epoch; }

@@ -17,9 +17,12 @@ void record_home(SitePartition& partition, const Home& home) {
 }
 
 // Nodes that disagree on a home then also disagree on the partition version (C11).
-void move_home(Configuration& next, PlacementId placement, SiteId site, NodeNumber to) {
+void move_home(Configuration& next, PlacementId placement, SiteId site, NodeNumber to,
+               bool is_failover = false) {
+  const uint64_t failover_epoch =
+      is_failover ? next.epoch : next.home(placement, site).failover_epoch;
   Partition& partition = next.partitions[placement.partition];
-  record_home(partition.sites[site], {placement.n, to, next.epoch});
+  record_home(partition.sites[site], {placement.n, to, next.epoch, failover_epoch});
   partition.partition_version = next.epoch;
 }
 
@@ -64,7 +67,9 @@ void update_homes(const Configuration& current, Configuration& next,
         if (next.is_member(home.node) && contains(next.owners(placement, site), home.node))
           continue;
         const NodeNumber to = choose_successor(next, placement, site, is_lagging);
-        if (to != current.home(placement, site).node) move_home(next, placement, site, to);
+        // A removed home may still be running.
+        if (to != current.home(placement, site).node)
+          move_home(next, placement, site, to, /*is_failover=*/!next.is_member(home.node));
       }
     }
   }
@@ -76,8 +81,9 @@ void update_homes(const Configuration& current, Configuration& next) {
 
 bool is_valid_move(const Configuration& current, const HomeMove& move) {
   const SiteId site = current.site_of(move.to);
+  const bool is_home = current.home(move.placement, site).node == move.to;
   return contains(current.owners(move.placement, site), move.to) && current.is_member(move.to) &&
-         !current.is_stopping(move.to) && current.home(move.placement, site).node != move.to &&
+         (is_home ? move.is_failover : !current.is_stopping(move.to)) &&
          current.partition(move.placement).partition_version == move.partition_version;
 }
 
@@ -119,8 +125,10 @@ absl::StatusOr<Configuration> claim_homes(const Configuration& current,
   bool has_changed = false;
   for (const HomeMove& move : moves) {
     const SiteId site = current.site_of(move.to);
-    if (!is_valid_move(current, move) || !allows_claim(current, move.placement, site)) continue;
-    move_home(next, move.placement, site, move.to);
+    if (!is_valid_move(current, move) ||
+        !(move.is_failover || allows_claim(current, move.placement, site)))
+      continue;
+    move_home(next, move.placement, site, move.to, move.is_failover);
     has_changed = true;
   }
   if (!has_changed) return absl::AlreadyExistsError("the claims are obsolete");

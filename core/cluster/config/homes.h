@@ -21,6 +21,7 @@ void update_homes(const Configuration& current, Configuration& next,
 void update_homes(const Configuration& current, Configuration& next);
 
 // Whether the move's partition version is current, and its target is an owner that is not stopping.
+// Only a failover may name the current home.
 bool is_valid_move(const Configuration& current, const HomeMove& move);
 // Whether no owner, pending owner or draining owner of the placement in the site is stopping.
 bool allows_claim(const Configuration& current, PlacementId placement, SiteId site);
@@ -33,7 +34,7 @@ absl::StatusOr<Configuration> stop_member(const Configuration& current, NodeNumb
                                           std::span<const HomeMove> moves);
 // Clears the mark.
 absl::StatusOr<Configuration> resume_member(const Configuration& current, NodeNumber node);
-// Makes the targets of `moves` the homes, where allows_claim() holds.
+// Makes the targets of `moves` the homes. Except for a failover, allows_claim() must hold.
 absl::StatusOr<Configuration> claim_homes(const Configuration& current,
                                           std::span<const HomeMove> moves);
 

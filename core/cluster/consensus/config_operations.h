@@ -88,7 +88,7 @@ struct ConfigOperation {
     kFlushBucket,      // empties the Redis database `bucket`
     kStop,             // marks `node` as stopping, and applies its `home_moves`
     kResume,           // clears that mark
-    kClaimHomes,       // applies the `home_moves` to `node`
+    kClaimHomes,       // applies the `home_moves` that `node` proposes
     kLeaveSite,        // like kLeave, for all members of `site`
     kRemoveSite,       // like kRemove, for all members of `site`
     kUpdateBucket,     // applies `bucket_update`; see `accept_loss`

@@ -65,6 +65,24 @@ bool has_stopped_majority(const Context& ctx) {
   return !has_acceptor_majority(ctx.config(), running);
 }
 
+// Whether the home of the move is unusable for all owners that this node reaches. Otherwise only a
+// link is broken, and an owner that reaches both ends moves the home without a failover.
+bool is_failure_confirmed(const HomeMove& move, const Context& ctx) {
+  const FailureDetector& detector = ctx.liveness.detector();
+  const SiteId site = ctx.config().site_of(ctx.self());
+  const NodeNumber home = ctx.config().home(move.placement, site).node;
+  const HealthReport& own = detector.health_of(home);
+  if (home == ctx.self() || !ctx.config().is_member(home) || own.disk_stalled ||
+      own.is_quarantined || ctx.config().member(home)->status == MemberStatus::kDown)
+    return true;
+  return std::ranges::all_of(ctx.config().owners(move.placement, site), [&](NodeNumber owner) {
+    const HealthReport& report = detector.health_of(owner);
+    return owner == ctx.self() || !detector.peer_health().is_available(owner) ||
+           contains(report.unresponsive_nodes, home) || contains(report.offline_nodes, home) ||
+           contains(own.unresponsive_nodes, owner);
+  });
+}
+
 }  // namespace
 
 void Handover::begin_stop(const Requester& requester, Context& ctx) {
@@ -86,6 +104,7 @@ void Handover::cancel_stop(const Requester& requester, Context& ctx) {
 }
 
 void Handover::advance(std::span<const ShardReport> reports, Context& ctx) {
+  replace_homes(reports, ctx);
   if (stop_) return advance_stop(reports, ctx);
   if (ctx.node.is_stopping() || !ctx.node.is_member() || ctx.join.is_joining() ||
       ctx.node.restricted(ctx.service()) != ServiceLevel::kNormal || !are_current(reports, ctx))
@@ -106,6 +125,26 @@ void Handover::advance(std::span<const ShardReport> reports, Context& ctx) {
   if (!claims.home_moves.empty() && ctx.node.has_status(MemberStatus::kUp) &&
       !ctx.liveness.own_health().is_slow)
     ctx.config_log.submit_internal(std::move(claims), ctx);
+}
+
+// The members notice a failure at different times, so each one briefly looks like a broken link.
+void Handover::replace_homes(std::span<const ShardReport> reports, Context& ctx) {
+  const bool has_broken_links = !ctx.liveness.detector().peer_health().broken_links.empty();
+  if (!has_broken_links || broken_links_since_us_ == 0)
+    broken_links_since_us_ = has_broken_links ? ctx.now_us() : 0;
+  const bool are_links_settled =
+      has_broken_links && ctx.now_us() >= broken_links_since_us_ + 2 * ctx.timeouts().heartbeat_us;
+  ConfigOperation operation = home_operation(ConfigOperation::Kind::kClaimHomes, {}, ctx);
+  for (const ShardReport& report : reports) {
+    if (report.epoch != ctx.config().epoch) continue;
+    for (const HomeMove& move : report.home_replacements) {
+      if (move.is_failover ? is_failure_confirmed(move, ctx) : are_links_settled)
+        operation.home_moves.push_back(move);
+    }
+  }
+  if (!operation.home_moves.empty() && ctx.node.is_member() && !ctx.join.is_joining() &&
+      ctx.node.restricted(ctx.service()) == ServiceLevel::kNormal && ctx.liveness.has_majority(ctx))
+    ctx.config_log.submit_internal(std::move(operation), ctx);
 }
 
 // Only a new minimum is progress, so a backlog that grows or fluctuates cannot delay the exit.

@@ -1,6 +1,7 @@
 // Moves home replicas away from this node before it shuts down, and back after it has restarted
 // (H5). A home is the owner that orders the Redis commands of a placement. The shards propose the
-// moves in their reports, and this feature turns them into configuration changes.
+// moves in their reports, and this feature turns them into configuration changes. It also replaces
+// the failed homes of fenced databases (H11).
 #pragma once
 
 #include <cstdint>
@@ -37,12 +38,14 @@ class Handover {
     VORDB_FIELDS(Stop, requester, deadline_us, missing_dots, snapshot_bytes)
   };
 
+  void replace_homes(std::span<const ShardReport> reports, Context& ctx);
   void extend_deadline(std::span<const ShardReport> reports, uint64_t now_us);
   void advance_stop(std::span<const ShardReport> reports, Context& ctx);
   void finish_stop(const char* failure, Context& ctx, ErrorCode code = ErrorCode::kUnavailable);
 
-  std::optional<Stop> stop_;  // set until the response is sent
-  VORDB_FIELDS(Handover, stop_)
+  std::optional<Stop> stop_;            // set until the response is sent
+  uint64_t broken_links_since_us_ = 0;  // 0: no link is broken
+  VORDB_FIELDS(Handover, stop_, broken_links_since_us_)
 };
 
 }  // namespace vordb::cluster

@@ -1,7 +1,9 @@
 #include "core/coordinator/state/home_route.h"
 
+#include <algorithm>
 #include <climits>
 
+#include "core/cluster/config/acceptors.h"
 #include "core/env/marks.h"
 
 namespace vordb::coordinator {
@@ -17,9 +19,15 @@ constexpr int kSuspectedOwnerPenalty = 8;
 
 }  // namespace
 
-NodeNumber HomeRoute::choose(const OwnerSets& sets, PlacementId placement, const Turn& turn) {
+NodeNumber HomeRoute::choose(const OwnerSets& sets, PlacementId placement, BucketId bucket,
+                             const Turn& turn) {
   const NodeNumber home = turn.configuration.home(placement, turn.site.id).node;
   executor_ = 0;
+  if (turn.configuration.fenced_database(bucket)) {
+    role_ = HomeRole::kHome;
+    if (turn.peers.is_available(home)) executor_ = home;
+    return executor_;
+  }
   // After a pause of this node, the home is more likely to be disconnected than to have failed.
   if (!turn.peers.is_available(home) && turn.pause.is_reconnecting(turn.env.clock.monotonic_us()))
     return 0;
@@ -65,6 +73,33 @@ void HomeRoute::abandon_executor(const OwnerSets& sets, const Turn& turn) {
         turn.peers.is_available(node))
       late_ = sets.bit(executor_);
   }
+}
+
+// Another node that is the home may reach more owners than this one does.
+std::optional<ClientError> check_fenced_home(BucketId bucket, PlacementId placement,
+                                             const Turn& turn) {
+  if (turn.peers.suspected_nodes.empty() && turn.peers.offline_nodes.empty()) return std::nullopt;
+  const Configuration& configuration = turn.configuration;
+  const Bucket* database = configuration.fenced_database(bucket);
+  const NodeNumber home = configuration.home(placement, turn.site.id).node;
+  if (!database || (home != turn.node && turn.peers.is_available(home)) ||
+      turn.pause.is_reconnecting(turn.env.clock.monotonic_us()))
+    return std::nullopt;
+  const auto available =
+      std::ranges::count_if(configuration.owners(placement, turn.site.id), [&](NodeNumber owner) {
+        return configuration.is_member(owner) && turn.peers.is_available(owner);
+      });
+  if (available < database->config.read_quorum) {
+    return rejected(ErrorCode::kUnavailable,
+                    "this node reaches too few replicas of the key for its consistent database",
+                    "retry on a node that reaches a majority");
+  }
+  if (home == turn.node || cluster::has_available_majority(configuration, turn.peers))
+    return std::nullopt;
+  return rejected(
+      ErrorCode::kUnavailable,
+      "the key's home replica is unreachable, and this node has no majority to replace it",
+      "retry on a node that reaches a majority");
 }
 
 }  // namespace vordb::coordinator

@@ -1,8 +1,11 @@
 // Chooses the *executor*, the owner that executes a Redis request (H3, H4). That is normally the
 // placement's *home*, which the configuration names so that its commands run in one order. If the
 // home is unavailable, faulty or stale (it lacks writes), coordinators prefer the same other owner,
-// so that commands usually stay in one order.
+// so that commands usually stay in one order. A request on a *fenced* database (H11) goes only to
+// the home, and waits for the configuration to replace a failed one.
 #pragma once
+
+#include <optional>
 
 #include "core/api/home.h"
 #include "core/coordinator/state/owner_sets.h"
@@ -28,7 +31,8 @@ class HomeRoute {
 
   // Chooses and returns the executor. Returns 0 if no owner is left, and the next call then starts
   // over. Also returns 0 if the home is unavailable just after this process was paused (suspended).
-  NodeNumber choose(const OwnerSets& sets, PlacementId placement, const Turn& turn);
+  NodeNumber choose(const OwnerSets& sets, PlacementId placement, BucketId bucket,
+                    const Turn& turn);
   // Records that `node` has rejected the request. Returns true if that reveals a new problem of the
   // owner, so that the caller should choose again now, and false if it should wait for a tick.
   bool record_rejection(const OwnerSets& sets, NodeNumber node, const ClientError& error);
@@ -50,5 +54,10 @@ class HomeRoute {
   OwnerMask late_ = 0;    // the one that was abandoned
   VORDB_FIELDS(HomeRoute, role_, executor_, failed_, stale_, late_)
 };
+
+// Returns an error if the bucket is fenced, and this node can expect no home to execute a request
+// soon: too few owners are available, or the home has failed and no majority can replace it.
+std::optional<ClientError> check_fenced_home(BucketId bucket, PlacementId placement,
+                                             const Turn& turn);
 
 }  // namespace vordb::coordinator

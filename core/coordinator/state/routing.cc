@@ -88,7 +88,7 @@ OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn) {
 OwnerQuorums owner_quorums(const Bucket& bucket, uint32_t r) {
   if (!types::data_type(bucket).layout().runs_programs) return {};
   const uint8_t read = r == 0 ? bucket.config.read_quorum : uint8_t(r);
-  if (is_strict(bucket) && read >= bucket.config.read_quorum)
+  if (bucket.is_strict() && read >= bucket.config.read_quorum)
     return {read, bucket.config.write_quorum};
   // The executing owner's own replica suffices for a non-strict R of 1, so it obtains no quorum.
   return {.read = read > 1 ? read : uint8_t{0}};

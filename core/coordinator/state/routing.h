@@ -51,12 +51,6 @@ inline bool is_local_quorum(PlacementId placement, const Turn& turn) {
          contains(turn.configuration.owners(placement, turn.site.id), turn.node);
 }
 
-// Whether every read quorum of the bucket overlaps every write quorum (W+R > N).
-inline bool is_strict(const Bucket& bucket) {
-  return quorums_overlap(bucket.config.write_quorum, bucket.config.read_quorum,
-                         bucket.config.replication_n);
-}
-
 // Returns the owners that the failure detector suspects: they are not expected to respond.
 OwnerMask suspected_replicas(const OwnerSets& sets, const Turn& turn);
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "core/cluster/config/quorum.h"
 #include "core/env/marks.h"
 #include "core/env/vnode_knobs.h"
 
@@ -26,6 +27,16 @@ ClientError lacks_writes() {
 }
 
 }  // namespace
+
+// A peer that is available but silent, such as one with a corrupt vnode, gets some more time.
+bool HomeState::needs_failover(const Roles& roles, const Turn& turn) const {
+  if (!is_waiting() || fence_.has_passed || roles.home.is_failover()) return false;
+  const uint64_t waited_us = turn.env.clock.monotonic_us() - barrier_.began_us;
+  return waited_us >= 500 * turn.options.write_quorum_timeout_ms ||
+         std::ranges::any_of(roles.site_peers, [&](NodeNumber peer) {
+           return !barrier_.clocks.contains(peer) && !turn.is_available(peer);
+         });
+}
 
 // ---- requests
 
@@ -52,6 +63,33 @@ std::optional<ClientError> HomeBarrier::check_home() {
   barrier.has_redirected = true;
   turn.env.mark(Mark::kHomeRefersCommand);
   return lacks_writes();
+}
+
+// The responses of R owners show every acknowledged write, and keep earlier homes from completing
+// another. They must also overlap the R owners that allowed each timestamp of those homes. A pause
+// or a peer's return needs no new barrier, because no other owner has executed commands meanwhile.
+std::optional<ClientError> HomeBarrier::check_fenced(const Bucket& database) {
+  if (!is_home()) return home_not_ready();
+  if (state_.phase_ == HomeState::Phase::kIdle) begin(/*is_planned=*/true);
+  HomeState::Fence& fence = state_.fence_;
+  const size_t read = database.config.read_quorum;
+  const size_t quorum = std::max(read, min_to_overlap(read, vnode.roles.owners.size()));
+  if (fence.has_passed || quorum <= fence.passed_quorum) return std::nullopt;
+  const auto is_reached = [&](const std::vector<NodeNumber>& owners) {
+    return size_t(std::ranges::count_if(owners, [&](NodeNumber node) {
+             return node == vnode.self.node || contains(fence.covered, node);
+           })) >= std::min(quorum, owners.size());
+  };
+  if (!vnode.roles.home.is_failover() || !has_full_copy()) return home_not_ready();
+  if (!is_reached(vnode.roles.owners) || !is_reached(vnode.roles.next_owners)) {
+    if (!state_.is_waiting()) begin(/*is_planned=*/true);  // the owners have changed since
+    return home_not_ready();
+  }
+  // Advancing the clock instead of waiting would make locks expire early.
+  if (vnode.time.advance(turn.env.clock.now()).ms() <= fence.bound_ms) return home_not_ready();
+  turn.env.mark(Mark::kHomeFailsOver);
+  fence.passed_quorum = quorum;
+  return std::nullopt;
 }
 
 // A coordinator with another partition version may suspect a node that is no longer the home.
@@ -89,6 +127,7 @@ void HomeBarrier::on_configuration_change(const Home& previous) {
   if (has_changed || !is_home()) {
     state_.phase_ = HomeState::Phase::kIdle;
     state_.barrier_ = {};
+    state_.fence_ = {.bound_ms = vnode.granted_bound_ms};
   }
   if (state_.phase_ == HomeState::Phase::kIdle && is_home() && vnode.roles.has_database)
     begin(/*is_planned=*/has_changed || !vnode.peers.empty());
@@ -111,13 +150,24 @@ void HomeBarrier::begin(bool is_planned) {
 void HomeBarrier::advance() {
   if (state_.phase_ != HomeState::Phase::kWaiting) return;
   const std::vector<NodeNumber>& peers = vnode.roles.site_peers;
+  if (vnode.roles.home.is_failover()) record_covered_peers();
   if (!vnode.roles.peers.empty() && !has_full_copy()) return;
   if (!std::all_of(peers.begin(), peers.end(), [&](NodeNumber peer) { return is_covered(peer); }))
     return;
+  state_.fence_.has_passed = !vnode.roles.home.is_failover();
   // The responses predate the fallbacks that this barrier has caused. The next one has no backlog.
   if (state_.barrier_.has_redirected) return begin(/*is_planned=*/false);
   state_.phase_ = HomeState::Phase::kReady;
   state_.barrier_ = {};
+}
+
+void HomeBarrier::record_covered_peers() {
+  HomeState::Fence& fence = state_.fence_;
+  for (const auto& [peer, bound_ms] : state_.barrier_.bounds_ms) {
+    if (contains(fence.covered, peer) || !is_covered(peer)) continue;
+    fence.covered.push_back(peer);
+    fence.bound_ms = std::max(fence.bound_ms, bound_ms);
+  }
 }
 
 bool HomeBarrier::poll() {
@@ -163,7 +213,8 @@ void HomeBarrier::respond(const HomeProbe& probe) {
   HomeStatus status{.placement = vnode.id,
                     .id = probe.id,
                     .clock = vnode.durable.clock_without_voids(),
-                    .hlc = vnode.time.last()};
+                    .hlc = vnode.time.last(),
+                    .bound_ms = vnode.granted_bound_ms};
   if (is_ready() ||
       (state_.is_waiting() && is_covered(probe.from) && lacks_only_unavailable_peers()))
     status.ready_epoch = vnode.roles.home.epoch;
@@ -179,6 +230,7 @@ void HomeBarrier::receive(HomeStatus&& status) {
     return;
   // A key that the peer has shown as expired must not return, and later writes must win.
   vnode.time.observe(status.hlc, turn.env.clock.now());
+  state_.barrier_.bounds_ms.try_emplace(status.from, status.bound_ms);
   state_.barrier_.clocks.try_emplace(status.from, std::move(status.clock));
   advance();
 }

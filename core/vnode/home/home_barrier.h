@@ -5,6 +5,10 @@
 //
 // A command that is executed by another owner, or by a home that lacks the response of an
 // unreachable peer, is a *fallback*. Each one is counted.
+//
+// A *fenced* database has no fallbacks (H11). Its home executes once it has passed one barrier in
+// its home epoch. If a *failover* entry has named it, a quorum of responses suffices, and it then
+// waits until its clock has passed every timestamp that an earlier home may have used.
 #pragma once
 
 #include <cstdint>
@@ -20,6 +24,8 @@ class HomeState {
  public:
   // Whether HomeBarrier::poll() has work, apart from a handover.
   bool is_waiting() const { return phase_ == Phase::kWaiting; }
+  // Whether this home should propose a failover to itself, because a peer holds up its barrier.
+  bool needs_failover(const Roles& roles, const Turn& turn) const;
   // Whether the home of this epoch has confirmed that it no longer needs this vnode's response.
   bool is_released(const Home& home) const { return released_epoch_ == home.epoch; }
 
@@ -40,13 +46,25 @@ class HomeState {
     bool has_redirected = false;  // a request was referred to another owner
     // The first response of each peer. A later one would be a moving target under load.
     std::map<NodeNumber, crdt::VnodeClock> clocks;
-    VORDB_FIELDS(Barrier, id, began_us, next_probe_us, is_planned, has_redirected, clocks)
+    std::map<NodeNumber, uint64_t> bounds_ms;  // HomeStatus::bound_ms of these responses
+    VORDB_FIELDS(Barrier, id, began_us, next_probe_us, is_planned, has_redirected, clocks,
+                 bounds_ms)
+  };
+
+  // The progress of all barriers of the current home epoch, for fenced databases.
+  struct Fence {
+    bool has_passed = false;          // a barrier has covered all peers, and the epoch is planned
+    std::vector<NodeNumber> covered;  // after a failover: the peers whose writes this vnode has
+    uint64_t bound_ms = 0;     // the highest HomeStatus::bound_ms of those, and of this vnode
+    size_t passed_quorum = 0;  // the largest quorum whose bounds the clock has passed
+    VORDB_FIELDS(Fence, has_passed, covered, bound_ms, passed_quorum)
   };
 
   Phase phase_ = Phase::kIdle;
+  Fence fence_;
   Barrier barrier_;  // in kWaiting
   std::optional<uint64_t> released_epoch_;
-  VORDB_FIELDS(HomeState, phase_, barrier_, released_epoch_)
+  VORDB_FIELDS(HomeState, phase_, fence_, barrier_, released_epoch_)
 };
 
 class HomeBarrier : Component {
@@ -58,13 +76,20 @@ class HomeBarrier : Component {
   // ---- requests
 
   // Returns the reason, if any, for which a request in this role must not be executed now.
-  std::optional<ClientError> check(HomeRole role, uint64_t partition_version) {
-    if (role == HomeRole::kNone || is_ready()) return std::nullopt;
+  std::optional<ClientError> check(HomeRole role, BucketId bucket, uint64_t partition_version) {
+    if (role == HomeRole::kNone) return std::nullopt;
+    if (const Bucket* fenced = fenced_database(bucket)) return check_fenced(*fenced);
+    if (is_ready()) return std::nullopt;
     return role == HomeRole::kHome ? check_home() : check_fallback(role, partition_version);
   }
   // Records the execution of a request that has passed check(). `key_hash` is 0 for a listing.
-  void record_execution(HomeRole role, uint64_t key_hash) {
-    if (role != HomeRole::kNone && !is_ready()) turn.env.telemetry.record_fallback(key_hash);
+  void record_execution(HomeRole role, BucketId bucket, uint64_t key_hash) {
+    if (role != HomeRole::kNone && !is_ready() && !fenced_database(bucket))
+      turn.env.telemetry.record_fallback(key_hash);
+  }
+  // Returns the bucket if it is fenced, and otherwise null.
+  const Bucket* fenced_database(BucketId bucket) const {
+    return vnode.roles.has_fenced_database ? turn.configuration.fenced_database(bucket) : nullptr;
   }
   // Whether this vnode is the home and has passed its barrier.
   bool is_ready() const {
@@ -97,6 +122,8 @@ class HomeBarrier : Component {
   bool is_covered(NodeNumber peer) const;
   bool lacks_only_unavailable_peers() const;
   std::optional<ClientError> check_home();
+  std::optional<ClientError> check_fenced(const Bucket& database);
+  void record_covered_peers();
   std::optional<ClientError> check_fallback(HomeRole role, uint64_t partition_version) const;
   void begin(bool is_planned);
   void send_probes();

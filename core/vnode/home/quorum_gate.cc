@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/base/assert.h"
+#include "core/env/marks.h"
 
 namespace vordb::vnode {
 
@@ -13,6 +14,15 @@ namespace {
 constexpr uint8_t kAllOwners = UINT8_MAX;  // the queue for OwnerQuorums::wants_all
 constexpr uint64_t kFirstGateRetryUs = 100'000;
 constexpr size_t kMaxHeldProbes = 16;
+// A busy owner's durable HLC bound is further ahead than this, so a grant needs no commit. A
+// failover waits for the end of the last grant.
+constexpr uint64_t kGrantMs = 200;
+constexpr uint8_t kMaxGrantDoublings = 3;
+constexpr uint64_t kLongGrantsUs = 10'000'000;
+
+bool is_mutation(const GatedRequest& request) {
+  return std::holds_alternative<Box<KeyTask>>(request);
+}
 
 uint8_t cover_queue(const OwnerQuorums& quorums) {
   return quorums.wants_all ? kAllOwners : quorums.read;
@@ -62,14 +72,49 @@ bool QuorumGate::has_responded(NodeNumber node, uint64_t GateState::Peer::*round
 // ---- requests and replies
 
 // Another owner may reach more of them.
-std::optional<ClientError> QuorumGate::check(const OwnerQuorums& quorums) const {
-  if (quorums.read <= 1 ||
-      has_quorum(quorums.read, [&](NodeNumber node) { return turn.is_available(node); }))
+std::optional<ClientError> QuorumGate::check(const OwnerQuorums& quorums, bool is_write) const {
+  const uint8_t size = std::max(quorums.read, is_write ? quorums.write : uint8_t{0});
+  if (size <= 1 || has_quorum(size, [&](NodeNumber node) { return turn.is_available(node); }))
     return std::nullopt;
-  ClientError error = rejected(ErrorCode::kUnavailable,
-                               "too few replicas are reachable for the read quorum", "retry");
+  ClientError error =
+      rejected(ErrorCode::kUnavailable,
+               size == quorums.read ? "too few replicas are reachable for the read quorum"
+                                    : "too few replicas are reachable for the write quorum",
+               "retry");
   error.problem = ReplicaProblem::kStale;
   return error;
+}
+
+bool QuorumGate::is_granted(const OwnerQuorums& quorums, uint64_t time_ms) const {
+  return has_quorum(quorums.read, [&](NodeNumber node) {
+    const auto peer = state_.peers_.find(node);
+    return peer != state_.peers_.end() && peer->second.bound_ms > time_ms;
+  });
+}
+
+std::optional<ClientError> QuorumGate::check_stamp(const OwnerQuorums& quorums, Hlc stamp) {
+  if (is_granted(quorums, stamp.ms())) return std::nullopt;
+  turn.env.mark(Mark::kGrantEndsBeforeStamp);
+  lengthen_grants();
+  return rejected(ErrorCode::kUnavailable, "the replicas have responded too slowly", "retry");
+}
+
+// Slow disks or links must not keep every grant from arriving in time.
+void QuorumGate::lengthen_grants() {
+  state_.grant_doublings_ = std::min<uint8_t>(state_.grant_doublings_ + 1, kMaxGrantDoublings);
+  state_.doubled_until_us_ = turn.env.clock.monotonic_us() + kLongGrantsUs;
+}
+
+// The new home may have started without this write, and the owners now count for that home.
+bool QuorumGate::try_withhold(uint64_t executed_version, Envelope& reply) {
+  if (executed_version >= vnode.roles.home.failover_epoch) return false;
+  turn.env.mark(Mark::kDeposedHomeWithholdsReply);
+  if (auto* mutation = std::get_if<KeyMutationReply>(&reply.message)) {
+    *mutation = {mutation->op, ClientError{ErrorCode::kUnavailable, Outcome::kUnknown,
+                                           "the key's home replica was replaced", "retry"}};
+    turn.outbox.push_back(std::move(reply));
+  }
+  return true;
 }
 
 bool QuorumGate::needs_cover(const OwnerQuorums& quorums) const {
@@ -101,6 +146,7 @@ void QuorumGate::request_round(bool wants_clocks) {
 void QuorumGate::await_cover(BucketId bucket, OwnerQuorums quorums, GatedRequest&& request) {
   VORDB_ASSERT(!quorums.is_covered, "a request must cover its read quorum only once (H7)");
   const Wait wait = begin_wait(bucket, quorums);
+  state_.wants_bound_ |= wait.quorums.write != 0 && is_mutation(request);
   state_.requests_[cover_queue(wait.quorums)].emplace_back(wait, std::move(request));
   request_round(/*wants_clocks=*/true);
 }
@@ -108,7 +154,9 @@ void QuorumGate::await_cover(BucketId bucket, OwnerQuorums quorums, GatedRequest
 void QuorumGate::send_reply(DelayedReply&& reply) {
   if (reply.write_quorum == 0 || vnode.is_sole_owner())
     return turn.outbox.push_back(std::move(reply.envelope));
+  if (try_withhold(reply.partition_version, reply.envelope)) return;
   Wait wait = begin_wait(reply.bucket, {.write = reply.write_quorum});
+  wait.executed_version = reply.partition_version;
   const uint8_t size = wait.quorums.write;
   state_.required_ms_ = std::max(state_.required_ms_, reply.expiry_ms);
   // Unless something has changed since, the latest round serves this reply too.
@@ -130,6 +178,9 @@ bool QuorumGate::try_release(const Wait& wait, GatedRequest& request) const {
     return node == vnode.self.node || has_responded(node, &GateState::Peer::covered_round, wait);
   };
   if (!has_quorum(wait.quorums.read, is_covered)) return false;
+  if (wait.quorums.write != 0 && is_mutation(request) &&
+      !is_granted(wait.quorums, vnode.time.at(turn.env.clock.now()).ms()))
+    return false;
   if (auto* read = std::get_if<KeyRead>(&request); read && wait.quorums.wants_all) {
     std::vector<NodeNumber> missing = vnode.roles.owners;
     std::erase_if(missing, [&](NodeNumber node) {
@@ -213,7 +264,11 @@ void QuorumGate::restart() {
   state_.probe_quorum_ = 0;
   state_.peers_.clear();
   answer_held_probes();
+  take_fronts(state_.replies_, [&](const Wait& wait, Envelope& reply) {
+    return try_withhold(wait.executed_version, reply);
+  });
   if (state_.is_idle()) return;
+  state_.wants_bound_ = true;
   const auto requeue = [&](auto& queues, const auto& queue_of) {
     for (auto& [size, queue] : std::exchange(queues, {})) {
       for (auto& [wait, item] : queue) {
@@ -234,13 +289,18 @@ void QuorumGate::flush() {
   state_.probe_quorum_ = state_.replies_.empty() ? 0 : state_.replies_.rbegin()->first;
   for (const auto& [size, queue] : state_.requests_)
     state_.probe_quorum_ = std::max(state_.probe_quorum_, queue.back().first.quorums.write);
-  state_.probe_ = {.placement = vnode.id,
-                   .id = state_.probe_.id + 1,
-                   .is_for_quorum = true,
-                   .partition_version = vnode.roles.partition_version,
-                   .wants_clock = std::exchange(state_.wants_clocks_, false),
-                   .clock = unsettled_dots(state_.probe_quorum_),
-                   .required_ms = state_.required_ms_};
+  if (turn.env.clock.monotonic_us() >= state_.doubled_until_us_) state_.grant_doublings_ = 0;
+  const uint64_t bound_ms =
+      vnode.time.at(turn.env.clock.now()).ms() + (kGrantMs << state_.grant_doublings_);
+  state_.probe_ = {
+      .placement = vnode.id,
+      .id = state_.probe_.id + 1,
+      .is_for_quorum = true,
+      .partition_version = vnode.roles.partition_version,
+      .wants_clock = std::exchange(state_.wants_clocks_, false),
+      .clock = unsettled_dots(state_.probe_quorum_),
+      .required_ms = state_.required_ms_,
+      .bound_ms = std::exchange(state_.wants_bound_, false) ? std::min(bound_ms, Hlc::kMaxMs) : 0};
   for (const NodeNumber owner : std::span(vnode.roles.receivers).first(vnode.roles.site_receivers))
     turn.outbox.push_back(Envelope{actor_id(), state_.probe_, owner});
 }
@@ -274,6 +334,9 @@ std::vector<GatedRequest> QuorumGate::poll(std::vector<NodeNumber>& sources) {
   state_.retry_us_ = now_us + std::max(patience_us, waited_us / 4);
   state_.retry_round_ = state_.probe_.id + 1;
   update_settled_dots();
+  state_.wants_bound_ = vnode.roles.has_fenced_database && !state_.requests_.empty();
+  if (state_.wants_bound_ && waited_us >= 1000 * (kGrantMs << state_.grant_doublings_))
+    lengthen_grants();
   request_round(/*wants_clocks=*/true);
   for (const auto& [node, peer] : state_.peers_) {
     if (!state_.requests_.empty() && !peer.uncovered_clocks.empty() &&
@@ -288,6 +351,7 @@ crdt::VnodeClock QuorumGate::receive(HomeStatus&& status) {
   // A key that the peer has shown as expired must not return, and later writes must win.
   vnode.time.observe(status.hlc, turn.env.clock.now());
   GateState::Peer& peer = state_.peers_[status.from];
+  peer.bound_ms = std::max(peer.bound_ms, status.bound_ms);
   if (status.is_confirmed) peer.confirmed_round = std::max(peer.confirmed_round, status.id);
   crdt::VnodeClock missing;
   if (status.id == state_.retry_round_ && !status.is_confirmed && !state_.replies_.empty())
@@ -301,14 +365,24 @@ crdt::VnodeClock QuorumGate::receive(HomeStatus&& status) {
 // ---- the probes of other owners
 
 // An expiration that a reply shows must survive a restart of this owner too (D14).
-void QuorumGate::receive(const HomeProbe& probe) {
+void QuorumGate::receive(HomeProbe probe) {
   if (vnode.is_erased()) return;
+  // A grant to a home with a wrong clock would delay its successor until that time.
+  if (probe.bound_ms > vnode.time.at(turn.env.clock.now()).ms() + turn.options.max_clock_drift_ms +
+                           (kGrantMs << kMaxGrantDoublings))
+    probe.bound_ms = 0;
   if (probe.required_ms != 0) vnode.time.observe_read(probe.required_ms, turn.env.clock.now());
-  if (turn.hlc_upper_bound.durable_bound().ms() < probe.required_ms && !turn.is_disk_stalled)
+  // A restart moves the HLC to the durable bound, so the next home learns of a grant even then.
+  if (probe.bound_ms != 0 && probe.partition_version >= vnode.roles.partition_version) {
+    vnode.granted_bound_ms = std::max(vnode.granted_bound_ms, probe.bound_ms);
+    turn.hlc_upper_bound.require(Hlc::from_ms(probe.bound_ms));
+  }
+  if (turn.hlc_upper_bound.durable_bound().ms() < std::max(probe.required_ms, probe.bound_ms) &&
+      !turn.is_disk_stalled)
     open_group();
   std::vector<HomeProbe>& held = state_.held_probes_;
   if (held.size() == kMaxHeldProbes) held.erase(held.begin() + kMaxHeldProbes / 2);
-  held.push_back(probe);
+  held.push_back(std::move(probe));
   answer_held_probes();
 }
 
@@ -320,18 +394,21 @@ void QuorumGate::answer_held_probes() {
   std::erase_if(state_.held_probes_, [&](HomeProbe& probe) {
     if (probe.partition_version != vnode.roles.partition_version || !may_answer)
       return probe.partition_version < vnode.roles.partition_version;
-    const bool is_confirmed = vnode.durable.clock.covers(probe.clock) &&
-                              turn.hlc_upper_bound.durable_bound().ms() >= probe.required_ms;
+    const bool is_confirmed =
+        vnode.durable.clock.covers(probe.clock) &&
+        turn.hlc_upper_bound.durable_bound().ms() >= std::max(probe.required_ms, probe.bound_ms);
     if (is_confirmed) confirmed[probe.from] = probe.id;
     return is_confirmed;
   });
   const auto respond = [&](NodeNumber to, uint64_t round, bool is_confirmed) {
-    HomeStatus status{.placement = vnode.id,
-                      .id = round,
-                      .clock = site_clock(),
-                      .hlc = vnode.time.last(),
-                      .is_for_quorum = true,
-                      .is_confirmed = is_confirmed};
+    HomeStatus status{
+        .placement = vnode.id,
+        .id = round,
+        .clock = site_clock(),
+        .hlc = vnode.time.last(),
+        .is_for_quorum = true,
+        .is_confirmed = is_confirmed,
+        .bound_ms = std::min(vnode.granted_bound_ms, turn.hlc_upper_bound.durable_bound().ms())};
     turn.outbox.push_back(Envelope{actor_id(), std::move(status), to});
   };
   for (const auto& [to, round] : confirmed) respond(to, round, /*is_confirmed=*/true);

@@ -4,7 +4,9 @@
 // - A request waits until this vnode *covers* R owners: it has every dot that they had when the
 //   request arrived.
 // - A reply waits until W owners have *confirmed* every dot that this vnode had when it made the
-//   reply.
+//   reply. It is withheld if a failover has replaced the home meanwhile (H11).
+// - A mutation is stamped only below a time that R owners have durably *granted*. The next home
+//   learns that time from one of them, so its writes win over the unacknowledged ones of this home.
 //
 // This vnode counts as one owner, and a moving partition needs both quorums in both owner sets.
 // Only the dots of this site count. The requests and replies of one turn share a *round*: one probe
@@ -38,7 +40,8 @@ class GateState {
     uint64_t since_us = 0;
     BucketId bucket = 0;
     OwnerQuorums quorums;
-    VORDB_FIELDS(Wait, round, since_us, bucket, quorums)
+    uint64_t executed_version = 0;  // of a reply: DelayedReply::partition_version
+    VORDB_FIELDS(Wait, round, since_us, bucket, quorums, executed_version)
   };
   // The items in arrival order, by the size of their quorum. No queue is empty.
   template <typename Item>
@@ -47,9 +50,10 @@ class GateState {
   struct Peer {
     uint64_t covered_round = 0;    // this vnode covers the peer's response to this round
     uint64_t confirmed_round = 0;  // the peer has the dots of this round's probe
+    uint64_t bound_ms = 0;         // the time that the peer has granted
     // The oldest and the latest response that this vnode does not cover yet, by round.
     std::map<uint64_t, crdt::VnodeClock> uncovered_clocks;
-    VORDB_FIELDS(Peer, covered_round, confirmed_round, uncovered_clocks)
+    VORDB_FIELDS(Peer, covered_round, confirmed_round, bound_ms, uncovered_clocks)
   };
 
   Queues<GatedRequest> requests_;
@@ -59,7 +63,11 @@ class GateState {
   uint8_t probe_quorum_ = 0;   // the highest W for which its confirmation is valid
   bool is_round_due_ = false;  // at the end of the turn
   bool wants_clocks_ = false;  // for that round
-  uint64_t required_ms_ = 0;   // the latest time at which a reply has shown an expiration
+  bool wants_bound_ = false;   // likewise
+  // Grants have recently been too short, and are doubled this many times until `doubled_until_us_`.
+  uint8_t grant_doublings_ = 0;
+  uint64_t doubled_until_us_ = 0;
+  uint64_t required_ms_ = 0;  // the latest time at which a reply has shown an expiration
   uint64_t retry_us_ = 0;
   uint64_t retry_round_ = 0;  // the latest round that was sent because nothing progressed
   // Element k has dots that k + 2 owners were known to have. A quorum of that size need not confirm
@@ -68,7 +76,8 @@ class GateState {
   std::vector<HomeProbe> held_probes_;  // those of other owners that this vnode cannot confirm yet
 
   VORDB_FIELDS(GateState, requests_, replies_, peers_, probe_, probe_quorum_, is_round_due_,
-               wants_clocks_, required_ms_, retry_us_, retry_round_, settled_dots_, held_probes_)
+               wants_clocks_, wants_bound_, grant_doublings_, doubled_until_us_, required_ms_,
+               retry_us_, retry_round_, settled_dots_, held_probes_)
 };
 
 class QuorumGate : Component {
@@ -77,8 +86,10 @@ class QuorumGate : Component {
 
   // ---- requests and replies
 
-  // Returns an error if too few owners are available for the read quorum.
-  std::optional<ClientError> check(const OwnerQuorums& quorums) const;
+  // Returns an error if too few owners are available for the read quorum, or for that of a write.
+  std::optional<ClientError> check(const OwnerQuorums& quorums, bool is_write = false) const;
+  // Returns an error if the grants have ended before a covered mutation got its timestamp.
+  std::optional<ClientError> check_stamp(const OwnerQuorums& quorums, Hlc stamp);
   // Whether a request must pass await_cover() before it is executed.
   bool needs_cover(const OwnerQuorums& quorums) const;
   // advance() or poll() returns the request, for which needs_cover() is then false.
@@ -102,7 +113,7 @@ class QuorumGate : Component {
   void update_settled_dots();
   void restart();
 
-  void receive(const HomeProbe& probe);
+  void receive(HomeProbe probe);
   // Returns the dots that the sender should get now, because it holds up a reply.
   crdt::VnodeClock receive(HomeStatus&& status);
 
@@ -113,6 +124,11 @@ class QuorumGate : Component {
   bool has_quorum(uint8_t size, const Counts& counts) const;
   bool has_responded(NodeNumber node, uint64_t GateState::Peer::*round, const Wait& wait) const;
   bool try_release(const Wait& wait, GatedRequest& request) const;
+  bool is_granted(const OwnerQuorums& quorums, uint64_t time_ms) const;
+  void lengthen_grants();
+  // Returns false if the reply must wait for its quorum. Otherwise sends an error in its place, or
+  // nothing for a read, which its coordinator repeats.
+  bool try_withhold(uint64_t executed_version, Envelope& reply);
   Wait begin_wait(BucketId bucket, OwnerQuorums quorums);
   void raise_quorums(Wait& wait) const;
   void request_round(bool wants_clocks);

@@ -16,6 +16,7 @@ Roles compute_roles(const Configuration& configuration, PlacementId placement, N
   roles.next_owners.assign(next.begin(), next.end());
   roles.home = configuration.home(placement, site);
   roles.has_database = configuration.has_database(placement.n);
+  roles.has_fenced_database = configuration.has_fenced_database(placement.n);
   roles.is_idempotency_owner = configuration.idempotency_owner(placement, site) == self;
   roles.idempotency_owner_since = configuration.partition(placement, site).idempotency_owner_since;
   roles.is_owner = contains(roles.owners, self);

@@ -33,6 +33,7 @@ struct Roles {
   std::vector<NodeNumber> site_peers;    // those of them that are in this site
   Home home;                             // the owner that orders Redis commands
   bool has_database = false;             // the placement has a Redis database that is in use
+  bool has_fenced_database = false;      // one with W + R > N (H11)
   bool is_idempotency_owner = false;     // this node deduplicates requests by idempotency key (D17)
   uint64_t idempotency_owner_since = 0;  // epoch at which that role last moved to another node
   bool is_owner = false;                 // this node is in `owners`
@@ -44,8 +45,8 @@ struct Roles {
   bool operator==(const Roles&) const = default;
   VORDB_FIELDS(Roles, epoch, partition_version, move_epoch, site, owners, next_owners, all_owners,
                receivers, site_receivers, peers, site_peers, home, has_database,
-               is_idempotency_owner, idempotency_owner_since, is_owner, is_pending_owner,
-               is_draining)
+               has_fenced_database, is_idempotency_owner, idempotency_owner_since, is_owner,
+               is_pending_owner, is_draining)
 };
 
 // Computes the roles as seen by the node `self`.

@@ -30,7 +30,7 @@ std::optional<ClientError> KeyLister::admission_error(const KeyList& list) {
   if (vnode.is_erased()) return not_owner();
   if (vnode.is_corrupt()) return corrupt_partition();
   if (turn.is_disk_stalled) return disk_stalled();
-  if (auto error = home_.check(list.home_role, list.partition_version)) return error;
+  if (auto error = home_.check(list.home_role, list.bucket, list.partition_version)) return error;
   // A listing queries only one owner. An owner that is not synced would omit keys that all others
   // have.
   if (!vnode.status.is_activated || !vnode.status.can_serve_reads ||
@@ -46,7 +46,7 @@ void KeyLister::begin(KeyList list) {
     const BucketId bucket = list.bucket;
     return gate_.await_cover(bucket, quorums, std::move(list));
   }
-  home_.record_execution(list.home_role, /*key_hash=*/0);
+  home_.record_execution(list.home_role, list.bucket, /*key_hash=*/0);
   // Expiry is evaluated at the vnode's time, which is at least the coordinator's.
   vnode.time.observe_read(list.now_ms, turn.env.clock.now());
   list.now_ms = vnode.time.last().ms();
@@ -151,7 +151,7 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
   const uint8_t write_quorum = reply.error ? 0 : list.quorums.write;
   const uint64_t expiry_ms = reply.skipped_keys != 0 ? list.now_ms : 0;
   DelayedReply delayed{to_coordinator(vnode.self.node, list, std::move(reply)),
-                       list.partition_version, list.bucket, write_quorum, expiry_ms};
+                       vnode.roles.partition_version, list.bucket, write_quorum, expiry_ms};
   // The listing may have seen a batch that is not in the durable clock yet.
   CommitGroup* group = task.needs_durable_hlc ? &open_group()
                        : write_quorum != 0    ? vnode.uncommitted.newest_group()

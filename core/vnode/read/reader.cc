@@ -94,7 +94,8 @@ bool Reader::try_admit(KeyRead& read, bool may_wait) {
   if (turn.is_disk_stalled) return reject(disk_stalled());
   if ((!read.single_replica || read.quorums.read > 1) && vnode.is_disputed(read.bucket, read.key))
     return reject(disputed_copy());
-  if (auto error = home_.check(read.home_role, read.partition_version)) return reject(error);
+  if (auto error = home_.check(read.home_role, read.bucket, read.partition_version))
+    return reject(error);
   if (!vnode.status.is_activated || (read.single_replica && !vnode.status.can_serve_reads))
     return reject(not_synced());
   if (!type_for(read).accepts(read.operation))
@@ -111,7 +112,7 @@ bool Reader::try_admit(KeyRead& read, bool may_wait) {
     vnode.uncommitted.newest_group()->deferred_reads.push_back(std::move(read));
     return false;
   }
-  home_.record_execution(read.home_role, read.key_hash);
+  home_.record_execution(read.home_role, read.bucket, read.key_hash);
   const CausalToken* seen = read.causal_context.get();
   if (!seen || seen->placement != vnode.id ||
       vnode.durable.token(vnode.id)->decoded.past.covers(seen->past))

@@ -34,9 +34,10 @@ struct Waiter {
   std::string causal_token;  // lets the client's later requests observe this mutation
   std::string result = {};   // the data type's response to the client (types::Edit::result)
   BucketId bucket = 0;
-  uint8_t write_quorum = 0;  // OwnerQuorums::write
+  uint8_t write_quorum = 0;       // OwnerQuorums::write
+  uint64_t executed_version = 0;  // MutateTask::executed_version
   VORDB_FIELDS(Waiter, op, from, shard, partition_version, timestamp_ms, dot, causal_token, result,
-               bucket, write_quorum)
+               bucket, write_quorum, executed_version)
 };
 // A coordinator waiting for data sent by another owner (`source`) to become durable locally.
 struct AckWaiter {
@@ -86,7 +87,7 @@ struct LoggedKey {
 // expiration time. Otherwise the key could reappear after a restart (D14).
 struct DelayedReply {
   Envelope envelope;
-  uint64_t partition_version = 0;  // partition version of the request
+  uint64_t partition_version = 0;  // the one under which the request was executed
   BucketId bucket = 0;
   uint8_t write_quorum = 0;  // OwnerQuorums::write
   uint64_t expiry_ms = 0;    // if the reply may show a recent expiration, the time of the reply

@@ -26,6 +26,7 @@ bool HlcUpperBound::begin_renewal(Hlc clock_time, const Instant& now, const Vnod
 std::optional<Hlc> HlcUpperBound::raise(Hlc batch_hlc, Hlc clock_time, const Instant& now,
                                         const VnodeKnobs& knobs) {
   is_renewing_ = false;
+  batch_hlc = std::max(batch_hlc, required_bound_);
   if (batch_hlc <= written_bound_ && !is_lead_low(clock_time, now, knobs)) return std::nullopt;
   const Hlc raised =
       std::max({batch_hlc, written_bound_, target(clock_time, now, knobs, /*divisor=*/1)});

@@ -31,6 +31,8 @@ class HlcUpperBound {
 
   // Records that an owner, local or remote, needs all owners' HLCs to reach `time`.
   void request(Hlc time) { requested_time_ = std::max(requested_time_, time); }
+  // Makes the next raise() reach at least `bound`, without advancing any HLC.
+  void require(Hlc bound) { required_bound_ = std::max(required_bound_, bound); }
   // Returns true if the calling vnode must commit a batch to raise the bound. That is the case if
   // the requested time has reached the bound, the HLC is close to it, and no other vnode is already
   // raising it.
@@ -60,8 +62,10 @@ class HlcUpperBound {
   Hlc written_bound_;
   Hlc durable_bound_;
   Hlc requested_time_;
+  Hlc required_bound_;
   bool is_renewing_ = false;
-  VORDB_FIELDS(HlcUpperBound, start_, written_bound_, durable_bound_, requested_time_, is_renewing_)
+  VORDB_FIELDS(HlcUpperBound, start_, written_bound_, durable_bound_, requested_time_,
+               required_bound_, is_renewing_)
 };
 
 }  // namespace vordb::vnode

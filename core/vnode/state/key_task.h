@@ -65,6 +65,8 @@ struct MutateTask {
   // A multi-step purge or deletion resumes after this subkey.
   std::optional<std::string> resume_after_subkey;
   uint32_t purge_steps = 0;
+  uint64_t executed_version =
+      0;  // the vnode's partition version at the first step that is no purge
   // Monotonic time. Once a dot is assigned, it determines only when progress is reported.
   uint64_t deadline_us = UINT64_MAX;
   bool is_duplicate = false;        // the message was received before; only resend its result
@@ -72,8 +74,8 @@ struct MutateTask {
   Box<ScriptProgress> script = {};  // set once a script has needed more entries
   uint64_t waiting_since_us = UINT64_MAX;  // for the ExpansionBudget; UINT64_MAX: not waiting
   VORDB_FIELDS(MutateTask, mutation, dots, is_admitted, is_disk_low, is_purging, is_purged,
-               resume_after_subkey, purge_steps, deadline_us, is_duplicate, result, script,
-               waiting_since_us)
+               resume_after_subkey, purge_steps, executed_version, deadline_us, is_duplicate,
+               result, script, waiting_since_us)
 };
 
 // The coordinator operation on whose behalf data is replicated. The receiving owner sends the

@@ -72,7 +72,9 @@ struct SharedState {
   // The progress of the other owners.
   PeerViewTable peers;
   std::map<NodeNumber, Hlc> offline_since;  // the peers that no message reaches
-  StableTime stable_time;                   // all mutations up to this time are merged
+  // The time up to which this owner has allowed a home to stamp the writes of fenced databases.
+  uint64_t granted_bound_ms = 0;
+  StableTime stable_time;  // all mutations up to this time are merged
 
   // Work in progress.
   UncommittedWrites uncommitted;
@@ -163,8 +165,8 @@ struct SharedState {
   void add_to(Fingerprint& fingerprint) const;
   void check_invariants() const;
   VORDB_FIELDS(SharedState, id, self, roles, clock, status, time, unstripped_entries, log,
-               journaled, lifecycle, durable, peers, offline_since, stable_time, uncommitted, tasks,
-               observers, needs_scrub, watched_entries, disputed_keys)
+               journaled, lifecycle, durable, peers, offline_since, granted_bound_ms, stable_time,
+               uncommitted, tasks, observers, needs_scrub, watched_entries, disputed_keys)
 };
 
 }  // namespace vordb::vnode

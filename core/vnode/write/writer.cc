@@ -66,6 +66,11 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
   const Hlc hlc = vnode.time.tick(turn.env.clock.now());
   VORDB_ASSERT(hlc > mutation.min_hlc || hlc.word == Hlc::kMaxWord,
                "a mutation must follow the timestamps that its node has shown (D19)");
+  // Late: the owners have not allowed this timestamp, so the next home's could be lower (H11).
+  if (mutation.quorums.write != 0 && !mutate.resume_after_subkey) {
+    if (auto error = gate_.check_stamp(mutation.quorums, hlc))
+      return reject(mutate, *std::move(error));
+  }
   // The meta entry holds the expiration time of a set or counter. This is null unless it passed.
   const Entry* expired_meta = bucket->has_expiry_entries() && !mutate.is_purged
                                   ? types::expired_meta(key.state, hlc.ms())
@@ -127,7 +132,10 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
     vnode.tasks.park(*pending_read, std::move(task));
     return TaskStatus::kWaiting;
   }
-  if (!mutate.resume_after_subkey) home_.record_execution(mutation.home_role, mutation.key_hash);
+  if (!mutate.resume_after_subkey) {
+    home_.record_execution(mutation.home_role, mutation.bucket, mutation.key_hash);
+    mutate.executed_version = vnode.roles.partition_version;
+  }
   if (edit.highest_hlc != Hlc{}) vnode.time.observe(edit.highest_hlc, turn.env.clock.now());
   if (!edit.result.empty()) mutate.result = std::move(edit.result);
 
@@ -176,7 +184,12 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
 // the original. With an idempotency key, it may be the retry after a lost reply (D17).
 bool Writer::try_admit(KeyTask& task) {
   MutateTask& mutate = std::get<MutateTask>(task.action);
-  const KeyMutation& mutation = mutate.mutation;
+  KeyMutation& mutation = mutate.mutation;
+  // The coordinator may not know yet that the database is fenced.
+  if (const Bucket* fenced =
+          mutation.quorums.write == 0 ? home_.fenced_database(mutation.bucket) : nullptr;
+      fenced && !vnode.is_sole_owner())
+    mutation.quorums = {fenced->config.read_quorum, fenced->config.write_quorum};
   // Only the network duplicates messages, and `from` is 0 for a coordinator on this node.
   mutate.is_duplicate = mutation.from != 0 &&
                         !state_.requests_.try_record(mutation.from, mutation.shard, mutation.op);
@@ -207,9 +220,10 @@ std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation, 
   if (vnode.is_corrupt()) return corrupt_partition();
   if (turn.is_clock_ahead) return clock_ahead();
   if (turn.is_disk_stalled) return disk_stalled();
-  if (auto error = home_.check(mutation.home_role, mutation.partition_version)) return error;
+  if (auto error = home_.check(mutation.home_role, mutation.bucket, mutation.partition_version))
+    return error;
   if (!vnode.status.is_activated) return not_synced();
-  if (auto error = gate_.check(mutation.quorums)) return error;
+  if (auto error = gate_.check(mutation.quorums, /*is_write=*/true)) return error;
   const Bucket* bucket =
       space == FreeSpace::kEnough ? nullptr : turn.configuration.bucket(mutation.bucket);
   if (bucket && space != FreeSpace::kCritical &&
@@ -307,9 +321,14 @@ std::optional<ClientError> Writer::execution_error(const KeyTask& task, const Bu
   if (!mutation.request_token.empty() &&
       (!vnode.has_all_results() || mutation.partition_version > vnode.roles.partition_version))
     return idempotency_not_ready();
-  // The home may have changed while the mutation was waiting. A deletion that has begun continues.
+  // The home may have changed while the mutation was waiting. A deletion that has begun continues,
+  // except after a failover: it could then remove the acknowledged writes of the new home (H11).
+  const bool is_deposed = mutation.quorums.write != 0 && !mutate.is_purging &&
+                          mutate.executed_version < vnode.roles.home.failover_epoch;
+  if (mutate.resume_after_subkey && is_deposed)
+    return rejected(ErrorCode::kUnavailable, "the key's home replica was replaced", "retry");
   if (mutate.resume_after_subkey) return std::nullopt;
-  return home_.check(mutation.home_role, mutation.partition_version);
+  return home_.check(mutation.home_role, mutation.bucket, mutation.partition_version);
 }
 
 // D19: whether the mutation could miss data that it must remove, or the key's latest TTL.
@@ -401,7 +420,7 @@ void Writer::acknowledge(KeyTask& task, const Dot& dot, Hlc hlc) {
   const KeyMutation& m = mutate.mutation;
   open_group().waiters.push_back(Waiter{m.op, m.from, m.shard, m.partition_version, hlc.ms(), dot,
                                         make_reply_token(task, hlc), std::move(mutate.result),
-                                        task.bucket, m.quorums.write});
+                                        task.bucket, m.quorums.write, mutate.executed_version});
 }
 
 // The client's new causal token covers the token it sent and its own mutation. The reply reveals
@@ -426,7 +445,8 @@ std::string Writer::make_reply_token(const KeyTask& task, Hlc hlc) const {
 // The idempotency key has a stored result. A retry of the same request gets that result once it is
 // durable. The other owners may still lack the original mutation, so the reply includes its dot.
 TaskStatus Writer::repeat_result(KeyTask& task) {
-  const MutateTask& mutate = std::get<MutateTask>(task.action);
+  MutateTask& mutate = std::get<MutateTask>(task.action);
+  mutate.executed_version = vnode.roles.partition_version;
   const StoredResult& stored = *task.load.stored_result;
   if (stored.fingerprint != request_fingerprint(mutate.mutation)) {
     return reject(mutate, rejected(ErrorCode::kIdempotencyKeyReused,
@@ -489,7 +509,7 @@ void Writer::send_reply(Waiter&& waiter) {
       waiter.partition_version != vnode.roles.partition_version || !vnode.roles.is_serving();
   // A mutation with an effect carries its time to the other owners.
   DelayedReply delayed{to_coordinator(vnode.self.node, waiter, std::move(reply)),
-                       waiter.partition_version, waiter.bucket, waiter.write_quorum,
+                       waiter.executed_version, waiter.bucket, waiter.write_quorum,
                        /*expiry_ms=*/waiter.dot.counter == 0 ? waiter.timestamp_ms : 0};
   if (turn.env.buggify(VnodeFaultPoint::kDuplicateMutationReply))
     gate_.send_reply(DelayedReply(delayed));
