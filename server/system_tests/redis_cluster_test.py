@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import random
+import re
 import signal
 import socket
 import time
@@ -102,6 +103,30 @@ class ClusterTest(RedisTest):
         self.assertGreater(self.fallbacks(self.nodes[:2]), 10)
         self.start_nodes([self.nodes[2]])
         self.assertEqual(self.nodes[2].metric("vordb_started_after_failure"), 1)
+
+    def test_a_consistent_database_fails_over_with_unique_results_and_needs_a_majority(self):
+        client, other, _ = self.start()
+        self.nodes[0].cli("bucket", "update", "redis-0", "--consistency", "consistent")
+        results = []
+
+        def increment_all(connection):
+            replies = [(key, connection.call("INCR", key)) for key in range(100)]
+            results.extend(each for each in replies if isinstance(each[1], int))
+            return all(isinstance(reply, int) for _, reply in replies)
+
+        with Workers(1, lambda: increment_all(other)):
+            wait_until("all keys are writable", lambda: increment_all(client))
+            self.nodes[2].kill()
+            wait_until("all keys are writable again", lambda: increment_all(client))
+        self.assertEqual((len(set(results)), self.fallbacks(self.nodes[:2])), (len(results), 0))
+        self.assertEqual(self.nodes[0].metric("vordb_homeless_partitions"), 0)
+
+        self.nodes[1].kill()
+        wait_until("no key has a home", lambda: self.nodes[0].metric("vordb_homeless_partitions") == 64)
+        for command, code in ("INCR", "NOREPLICAS"), ("GET", "CLUSTERDOWN"):
+            wait_until(f"{command} is rejected", lambda: re.match(f"{code} .*too few replicas of the key",
+                                                                  str(client.call(command, 0))))
+        self.assertIn("64 of 64 partitions have no usable home", self.nodes[0].cli("check", status=None))
 
     def test_one_of_two_nodes_serves_a_database_that_was_never_used(self):
         client = self.start(2)[0]
