@@ -100,8 +100,16 @@ groups:
           and on (job) max by (job) (vordb_home_vnodes) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} reports a failure during which Redis locks and limits may not have been exact."
+          summary: "{{ $labels.instance }} reports a failure during which locks and limits in Redis databases with W + R <= N may not have been exact."
           runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbredisorderlost
+
+      - alert: VorDBRedisKeysHomeless
+        expr: max by (job) (vordb_homeless_partitions and vordb_ready == 1) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} have no home replica for a consistent Redis database."
+          runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbrediskeyshomeless
 
       - alert: VorDBDataCorrupt
         expr: |-

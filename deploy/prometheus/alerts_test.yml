@@ -291,13 +291,28 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: vordb, instance: a }
             exp_annotations:
-              summary: a reports a failure during which Redis locks and limits may not have been exact.
+              summary: a reports a failure during which locks and limits in Redis databases with W + R <= N may not have been exact.
               runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbredisorderlost
           - exp_labels: { severity: warning, job: vordb, instance: b }
             exp_annotations:
-              summary: b reports a failure during which Redis locks and limits may not have been exact.
+              summary: b reports a failure during which locks and limits in Redis databases with W + R <= N may not have been exact.
               runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbredisorderlost
       - { alertname: VorDBRedisOrderLost, eval_time: 30m }
+
+  - name: a failover is tolerated, keys that remain without a home are not
+    interval: 1m
+    input_series:
+      - { series: 'vordb_homeless_partitions{job="vordb", instance="a"}', values: "0 21 0x3 64x10" }
+      - { series: 'vordb_ready{job="vordb", instance="a"}', values: "1x20" }
+    alert_rule_test:
+      - { alertname: VorDBRedisKeysHomeless, eval_time: 1m }
+      - alertname: VorDBRedisKeysHomeless
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: vordb }
+            exp_annotations:
+              summary: 64 partitions of vordb have no home replica for a consistent Redis database.
+              runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbrediskeyshomeless
 
   - name: a site falls behind
     interval: 1m

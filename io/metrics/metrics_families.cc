@@ -245,6 +245,16 @@ static void append_telemetry_families(const std::vector<ShardSample>& samples,
                                           MetricType::Counter, double(violated)));
 }
 
+static MetricFamily rejected_messages(const ShardStats& stats) {
+  MetricFamily rejected = family("vordb_peer_messages_turned_away_total",
+                                 "Messages from other nodes that were rejected before processing, "
+                                 "by reason, such as a sender that is not a member.",
+                                 MetricType::Counter);
+  for (const auto& [reason, count] : stats.rejected_messages)
+    add(rejected, {{"reason", to_string(reason)}}, double(count));
+  return rejected;
+}
+
 void append_node_families(const std::vector<ShardSample>& samples, const NodeStats& node,
                           std::vector<MetricFamily>* families) {
   constexpr MetricType kGauge = MetricType::Gauge;
@@ -277,6 +287,10 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
       "vordb_unavailable_partitions",
       "Partitions in which this node cannot reach the read or write quorum of at least one bucket.",
       node.unavailable_partitions);
+  append("vordb_homeless_partitions",
+         "Partitions in which a Redis database with W + R > N has no home replica that this node "
+         "can use.",
+         node.homeless_partitions);
   families->push_back(
       family("vordb_build_info", "Always 1; the label is the version of this node.", kGauge));
   add(families->back(), {{"version", node.version}}, 1);
@@ -302,13 +316,7 @@ void append_node_families(const std::vector<ShardSample>& samples, const NodeSta
         double(*node.certificate_seconds_left)));
   }
   append_other_members(stats, node.other_members, families);
-  MetricFamily rejected = family("vordb_peer_messages_turned_away_total",
-                                 "Messages from other nodes that were rejected before processing, "
-                                 "by reason, such as a sender that is not a member.",
-                                 MetricType::Counter);
-  for (const auto& [reason, count] : stats.rejected_messages)
-    add(rejected, {{"reason", to_string(reason)}}, double(count));
-  families->push_back(std::move(rejected));
+  families->push_back(rejected_messages(stats));
   families->push_back(convergence_lags(stats.convergence));
   if (node.peers) append_peer_families(*node.peers, families);
   append_site_families(node, families);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/api/node_options.h"
+#include "core/cluster/config/quorum.h"
 #include "core/cluster/consensus/paxos.h"
 
 namespace vordb {
@@ -75,6 +76,7 @@ class HealthEvaluator {
     list_partitions();
     check_local_node();
     check_quorums();
+    check_homes();
     for (const MemberHealth& member : health_.members) check_member(member);
     check_outsiders();
     check_majority();
@@ -199,6 +201,28 @@ class HealthEvaluator {
              ? "Add members, or use lower quorums. `vordb-cli bucket list` shows the quorums."
              : "Restore the members that are unavailable or out of disk space. Until then, only "
                "lower quorums (w, r) can succeed.");
+    mark_critical();
+    block_restart();
+  }
+
+  // Only for this node's site, because a failed link between sites moves no home.
+  void check_homes() {
+    const auto local = std::ranges::find_if(health_.members, [&](const MemberHealth& m) {
+      return m.member.node_id == health_.node_id;
+    });
+    if (local == health_.members.end() || !input_.local.is_serving()) return;
+    std::vector<std::string> databases;
+    const uint32_t homeless = count_homeless_partitions(
+        configuration_, configuration_.site_of(local->member.node),
+        [this](NodeNumber node) { return is_available(node); }, &databases);
+    if (homeless == 0) return;
+    warn("replicas", "",
+         fmt::format("{} of {} partitions have no usable home replica, so Redis commands on their "
+                     "keys fail in {}.",
+                     homeless, configuration_.partitions.size(), abbreviated_list(databases)),
+         "A failover takes a few seconds, and needs a majority of the voters and of each key's "
+         "replicas. Start the missing members, repair the network, or send clients to a node that "
+         "reaches a majority.");
     mark_critical();
     block_restart();
   }
@@ -678,6 +702,31 @@ uint32_t count_unavailable_partitions(const Configuration& configuration, SiteId
       buckets->push_back(bucket.config.name);
   }
   return unavailable;
+}
+
+uint32_t count_homeless_partitions(const Configuration& configuration, SiteId site,
+                                   const std::function<bool(NodeNumber)>& is_available,
+                                   std::vector<std::string>* databases) {
+  std::set<uint16_t> homeless;
+  for (const auto& [id, bucket] : configuration.buckets) {
+    if (!configuration.fenced_database(id)) continue;
+    const size_t read = bucket.config.read_quorum;
+    bool is_affected = false;
+    for (size_t partition = 0; partition < configuration.partitions.size(); ++partition) {
+      const PlacementId placement{bucket.config.replication_n, uint16_t(partition)};
+      const auto owners = configuration.owners(placement, site);
+      // A quorum that exceeds the number of owners is a different problem, with another remedy.
+      if (owners.size() < read) continue;
+      if (is_available(configuration.home(placement, site).node) &&
+          size_t(std::ranges::count_if(owners, is_available)) >=
+              std::max<size_t>(read, min_to_overlap(read, owners.size())))
+        continue;
+      homeless.insert(placement.partition);
+      is_affected = true;
+    }
+    if (databases && is_affected) databases->push_back(bucket.config.name);
+  }
+  return uint32_t(homeless.size());
 }
 
 }  // namespace vordb

@@ -96,4 +96,11 @@ uint32_t count_unavailable_partitions(const Configuration& configuration, SiteId
                                       const std::function<bool(NodeNumber)>& is_available,
                                       std::vector<std::string>* buckets = nullptr);
 
+// Returns the number of partitions in which a fenced Redis database (H11) has no usable home in
+// `site`: the home is unavailable, or too few owners are available for a failover. The names of
+// those databases are appended to `databases`, if given.
+uint32_t count_homeless_partitions(const Configuration& configuration, SiteId site,
+                                   const std::function<bool(NodeNumber)>& is_available,
+                                   std::vector<std::string>* databases = nullptr);
+
 }  // namespace vordb

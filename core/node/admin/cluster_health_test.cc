@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "core/cluster/config/homes.h"
+
 namespace vordb::cluster_health_test {
 namespace {
 
@@ -67,6 +69,29 @@ TEST_CASE("health: a lost member is a warning until a quorum cannot be met") {
   CHECK(f.health().problems[0].message ==
         "16 of 16 partitions have too few available replicas for the quorums of carts.");
   CHECK(f.health().summary == "Requests are failing: 1 of 3 members available.");
+}
+
+TEST_CASE("health: the keys of a fenced database have no home until a failover has replaced it") {
+  Fixture f;
+  f.configuration = *create_bucket(f.configuration, {"cache", BucketType::kRedis, 0, 3, 1, 1});
+  f.seen.erase(3);
+  CHECK(f.problems() == "warning members n3!, warning replicas");
+  f.configuration = *create_bucket(f.configuration, {"locks", BucketType::kRedis, 0, 3, 2, 2});
+  std::vector<HomeMove> moves;
+  for (uint16_t partition = 0; partition < 16; ++partition) {
+    const PlacementId placement{3, partition};
+    if (f.configuration.home(placement, 0).node == 3)
+      moves.push_back({placement, f.configuration.partition(placement).partition_version, 1, true});
+  }
+  REQUIRE(f.problems() == "critical replicas!, warning members n3!, warning replicas");
+  CHECK(f.health().problems[0].message ==
+        std::to_string(moves.size()) +
+            " of 16 partitions have no usable home replica, so Redis commands on their keys fail "
+            "in locks.");
+  f.configuration = *cluster::claim_homes(f.configuration, moves);
+  CHECK(f.problems() == "warning members n3!, warning replicas");
+  // A home alone cannot execute commands.
+  CHECK(count_homeless_partitions(f.configuration, 0, [](NodeNumber n) { return n == 1; }) == 16);
 }
 
 TEST_CASE("health: only the members that vote count toward the majority") {

@@ -98,6 +98,7 @@ struct NodeStats {
   uint64_t moving_partitions = 0;
   uint64_t draining_partitions = 0;     // partitions whose former owners are still sending data
   uint64_t unavailable_partitions = 0;  // partitions that cannot meet some bucket's quorum
+  uint64_t homeless_partitions = 0;     // those in which a fenced database has no usable home
   bool is_ready = false;                // as in /readyz
   bool is_insecure = false;             // exposed to the network and not fully secured
   std::optional<int64_t> certificate_seconds_left;

@@ -125,9 +125,10 @@ NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
                                    link.queue_full_drops});
     if (is_reachable(*member, samples.front().stats)) available.insert(member->node);
   }
-  stats.unavailable_partitions =
-      count_unavailable_partitions(*configuration, configuration->site_of(shards_.front()->node()),
-                                   [&](NodeNumber node) { return available.contains(node); });
+  const SiteId site = configuration->site_of(shards_.front()->node());
+  const auto is_available = [&](NodeNumber node) { return available.contains(node); };
+  stats.unavailable_partitions = count_unavailable_partitions(*configuration, site, is_available);
+  stats.homeless_partitions = count_homeless_partitions(*configuration, site, is_available);
   stats.site = options_.site;
   stats.other_sites = status.other_sites;
   stats.version = process_.version;
