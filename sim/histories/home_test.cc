@@ -1,4 +1,5 @@
-// The failures that the rules in docs/internals/homes.md prevent, on three nodes with W=1 and R=1.
+// The failures that the rules in docs/internals/homes.md prevent, on three nodes with W=1 and R=1,
+// or with W=2 and R=2 for H11.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -37,12 +38,16 @@ ClientRequest publication() {
 
 // All commands use the key `k`. Its first home is `a`, and the other owners are `b` and `c`.
 struct Cluster {
-  Cluster() {
+  explicit Cluster(bool is_fenced = false) {
+    // A write and a clock's lead must be able to outlast a failover.
+    if (is_fenced)
+      harness.options.write_quorum_timeout_ms = harness.options.max_clock_drift_ms = 60'000;
     for (int i = 0; i < 3; ++i) harness.add_node();
     harness.run_for(15'000);
     ClientRequest open;
-    open.operation = Operation::kRedisOpen;
+    open.operation = is_fenced ? Operation::kCreateBucket : Operation::kRedisOpen;
     open.bucket = "redis-0";
+    if (is_fenced) open.config = {"redis-0", BucketType::kRedis, 0, 3, 2, 2};
     harness.submit(0, open);
     harness.run_for(3'000);
     const auto owners = harness.shard(0).configuration()->owners(placement, 0);
@@ -96,6 +101,27 @@ struct Cluster {
   ClusterHarness harness;
   PlacementId placement{3, redis::partition_of(redis::stored_key("k"), 8)};
   size_t a = 0, b = 0, c = 0;
+};
+
+struct FencedCluster : Cluster {
+  FencedCluster() : Cluster(/*is_fenced=*/true) {}
+
+  // Lets `a` execute a write that reaches no other owner, and isolates it until it is replaced.
+  ClientId depose_after(const std::string& command) {
+    harness.link_filter = [this](size_t from, size_t, const pb::PeerMessage& m) {
+      return from == a && !m.has_home_probe();
+    };
+    harness.sent_messages.clear();
+    const ClientId client = harness.submit(a, redis_request(command));
+    harness.settle();
+    last_message(a, b, [](const pb::PeerMessage& m) { return m.has_delta(); });
+    harness.link_filter = [this](size_t from, size_t to, const pb::PeerMessage&) {
+      return from == a || to == a;
+    };
+    harness.run_for(10'000);
+    REQUIRE(home(b) != a);
+    return client;
+  }
 };
 
 }  // namespace
@@ -406,6 +432,50 @@ TEST_CASE_FIXTURE(Cluster,
   REQUIRE(harness.restart(b).ok());
   harness.run_for(3'000);
   CHECK(await(harness.submit(a, script)) == ":1\r\n");
+}
+
+TEST_CASE_FIXTURE(FencedCluster, "H11: only a failover lets another owner execute commands") {
+  harness.stop(a);
+  harness.drop_filter = [](const pb::PeerMessage& m) { return m.cluster_message().has_accept(); };
+  harness.run_for(10'000);
+  REQUIRE(home(b) == a);
+  CHECK(run(b, "INCR k") != ":1\r\n");
+  harness.drop_filter = nullptr;
+  harness.run_for(10'000);
+  CHECK(run(b, "INCR k") == ":1\r\n");
+  CHECK(harness.fallbacks() == 0);
+}
+
+TEST_CASE_FIXTURE(FencedCluster, "H11: a deposed home withholds its pending reply") {
+  const ClientId first = depose_after("SET k 1 NX");
+  CHECK(run(b, "SET k 2 NX") == "+OK\r\n");
+  REQUIRE_FALSE(harness.reply(first));
+  harness.link_filter = nullptr;
+  CHECK(await(first) != "+OK\r\n");
+  CHECK(harness.reply(first)->error.outcome == Outcome::kUnknown);
+}
+
+TEST_CASE_FIXTURE(FencedCluster, "H11: a deposed home's write loses although its clock is ahead") {
+  harness.set_clock_error(a, 20'000);
+  depose_after("SET k 1");
+  CHECK(run(b, "SET k 2") == "+OK\r\n");
+  harness.link_filter = nullptr;
+  harness.run_for(15'000);
+  CHECK(run(a, "GET k") == "$1\r\n2\r\n");
+}
+
+TEST_CASE_FIXTURE(FencedCluster, "H11: a broken link moves the home once") {
+  const auto current = [&] { return harness.shard(c).configuration()->home(placement, 0); };
+  harness.link_filter = [&](size_t from, size_t to, const pb::PeerMessage&) {
+    return from != c && to != c;
+  };
+  harness.run_for(15'000);
+  REQUIRE(home(c) == c);
+  const Home moved = current();
+  CHECK(run(a, "INCR k") == ":1\r\n");
+  harness.run_for(30'000);
+  CHECK(run(b, "INCR k") == ":2\r\n");
+  CHECK(current().epoch == moved.epoch);
 }
 
 TEST_CASE_FIXTURE(Cluster, "P1: a publisher waits for a slow member, but only for a second") {
