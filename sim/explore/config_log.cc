@@ -34,8 +34,10 @@ std::optional<Configuration> ConfigLog::next_with(const ConfigEntry& entry,
   Configuration next = successor(newest());
   const NodeNumber node = SmallCluster::number(entry.node);
   const auto move_home_to = [&](NodeNumber to) {
-    return std::vector<HomeMove>{
-        {{3, kPartition}, newest().partitions[kPartition].partition_version, to}};
+    return std::vector<HomeMove>{{{3, kPartition},
+                                  newest().partitions[kPartition].partition_version,
+                                  to,
+                                  entry.kind == ConfigEntry::Kind::kFailover}};
   };
   switch (entry.kind) {
     case ConfigEntry::Kind::kMove: {
@@ -56,6 +58,7 @@ std::optional<Configuration> ConfigLog::next_with(const ConfigEntry& entry,
       cluster::remove_member(next, node);
       break;
     case ConfigEntry::Kind::kClaim:
+    case ConfigEntry::Kind::kFailover:
       return cluster::claim_homes(newest(), move_home_to(node)).value_or(next);
     case ConfigEntry::Kind::kStop:
       return *cluster::stop_member(newest(), node,

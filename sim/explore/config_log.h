@@ -22,6 +22,7 @@ struct ConfigEntry {
     kLeave,       // removes `node` after it has handed off all its data
     kRemoveLost,  // removes `node`, whose disk is lost
     kClaim,       // makes `node` the home
+    kFailover,    // likewise, without the participation of the current home
     kStop,        // `node` begins to stop, and gives the home to `owners[0]` if it has it
     kExit,        // like kRemoveLost, once the stopping `node` reports that it may exit
   };

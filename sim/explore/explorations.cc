@@ -266,10 +266,17 @@ Exploration home_change(std::string_view name, std::string_view description,
 
 std::vector<Exploration> home_explorations() {
   using Kind = ConfigEntry::Kind;
+  Exploration failover =
+      home_change("home-failover", "a failover replaces the isolated home of a fenced database",
+                  {{Kind::kClaim, {}, 1}, {Kind::kFailover, {}, 2}}, 1, 2);
+  failover.model.w = failover.model.r = 2;
+  failover.deviation_kinds = {Step::Kind::kIsolate, Step::Kind::kWithhold};
+  failover.isolation_groups = {0b010};
   return {home_change("home-stop", "a home hands over, and is destroyed as soon as it may exit",
                       {{Kind::kClaim, {}, 1}, {Kind::kStop, {2}, 1}, {Kind::kExit, {}, 1}}, 0, 2),
           home_change("home-back", "the home moves to another owner and back",
-                      {{Kind::kClaim, {}, 1}, {Kind::kClaim, {}, 0}}, 1, 0)};
+                      {{Kind::kClaim, {}, 1}, {Kind::kClaim, {}, 0}}, 1, 0),
+          failover};
 }
 
 std::vector<Exploration> consensus_explorations() {
