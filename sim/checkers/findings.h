@@ -87,6 +87,9 @@ enum class Property : uint8_t {
   kRedisJobData,
   kRedisWorkersWake,
   kRedisWatchIsolation,
+  kRedisLocksExclusive,
+  kRedisIncrementsUnique,
+  kRedisWritesKept,
   kRedisSummaries,      // a Redis key's stored metadata agrees with its contents
   kFallbacksHaveCause,  // H4
   kPartitionsWritable,

@@ -150,7 +150,8 @@ const char* describe_property(Property property) {
              "key, its TTL is renewed, or its database was flushed before.";
     case Property::kRedisLinearizable:
       return "Redis commands on one key are linearizable through all nodes, unless a node has "
-             "counted a fallback for that key or a disk with one of its writes was lost.";
+             "counted a fallback for that key, a disk with one of its writes was lost, or a "
+             "failover followed a write with an unknown outcome.";
     case Property::kRedisNoDisruption:
       return "If nodes only restart, upgrade, join and leave, no Redis command fails or falls "
              "back.";
@@ -168,6 +169,14 @@ const char* describe_property(Property property) {
     case Property::kRedisWatchIsolation:
       return "No increment under WATCH is lost, unless its key has had a fallback or lost a write "
              "with a disk.";
+    case Property::kRedisLocksExclusive:
+      return "If W+R > N, a Redis lock has one holder until it is released or a clock has reached "
+             "its expiration time.";
+    case Property::kRedisIncrementsUnique:
+      return "If W+R > N, each INCR returns a new result, which exceeds all earlier ones.";
+    case Property::kRedisWritesKept:
+      return "If W+R > N, no acknowledged Redis write is overwritten by one that was executed "
+             "earlier.";
     case Property::kRedisSequential:
       return "A Redis key behaves as on a single server if it has one client and W+R > N, and once "
              "its conflicts are merged.";
@@ -176,7 +185,7 @@ const char* describe_property(Property property) {
              "entries.";
     case Property::kFallbacksHaveCause:
       return "A node executes a Redis command as a fallback only if a fault has affected another "
-             "node or the network.";
+             "node or the network, and never if W+R > N.";
     case Property::kPartitionsWritable:
       return "After the faults have ended, every partition of every bucket accepts a new key in "
              "every site.";

@@ -23,6 +23,12 @@ uint64_t RedisHistory::begin(std::vector<RedisCommand> commands, int64_t low_ms)
   return now_;
 }
 
+void RedisHistory::record_write(uint64_t id, uint64_t epoch) {
+  for (Operation& operation : operations_) {
+    if (operation.called_at == id) operation.write_epoch = std::min(operation.write_epoch, epoch);
+  }
+}
+
 void RedisHistory::record_clock(int64_t low_ms) {
   for (Operation& operation : operations_) {
     if (!operation.has_result()) operation.time.low = std::min(operation.time.low, low_ms);
@@ -87,12 +93,15 @@ void RedisHistory::check_and_excuse(Findings& findings) {
   if (std::exchange(is_excused_, true)) return;
   Visited visited;
   const bool is_linearizable = can_linearize(0, initial_, visited);
-  if (visited.size() > kMaxVisited) {
+  const bool may_be_merged = std::ranges::any_of(operations_, [&](const Operation& operation) {
+    return !operation.has_result() && operation.write_epoch < failover_epoch_;
+  });
+  if (visited.size() > kMaxVisited || (!is_linearizable && may_be_merged)) {
     findings.record_excuse(Property::kRedisLinearizable);
   } else {
     findings.record_check(Property::kRedisLinearizable, size() - open_operations() >= 2);
   }
-  if (!is_linearizable) {
+  if (!is_linearizable && !may_be_merged) {
     findings.record_violation(Property::kRedisLinearizable,
                               absl::StrCat("no order of the commands on ", key_,
                                            " explains their replies: ", describe()));

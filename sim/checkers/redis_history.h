@@ -5,6 +5,7 @@
 // cache of visited states from Lowe ("Testing for Linearizability", 2017).
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -37,6 +38,11 @@ class RedisHistory {
   // Records the reply to the operation's last command, or nullopt if none has arrived. `time`
   // bounds the clocks since the call.
   void end(uint64_t id, const std::optional<RedisValue>& reply, RedisTime time);
+  // Records that the operation was submitted as a write, on a node with this configuration epoch.
+  void record_write(uint64_t id, uint64_t epoch);
+  // Records a failover of the key's home in a fenced database. An earlier write without a result
+  // may have run on the deposed home. It is then merged, which no sequential order describes (H11).
+  void record_failover(uint64_t epoch) { failover_epoch_ = std::max(failover_epoch_, epoch); }
   // Records that a clock has been set back to `low_ms`.
   void record_clock(int64_t low_ms);
 
@@ -58,6 +64,7 @@ class RedisHistory {
     uint64_t returned_at =
         UINT64_MAX;  // without a result: it may take effect at any time, or never
     RedisValue reply = {};
+    uint64_t write_epoch = UINT64_MAX;  // see record_write()
 
     bool has_result() const { return returned_at != UINT64_MAX; }
   };
@@ -71,6 +78,7 @@ class RedisHistory {
   RedisModel initial_;
   std::vector<Operation> operations_;  // in the order of their calls
   uint64_t now_ = 0;                   // counts calls and replies
+  uint64_t failover_epoch_ = 0;
   bool is_excused_ = false;
 };
 

@@ -35,6 +35,20 @@ TEST_CASE("redis history: a read may miss a write only if the two overlap") {
   }
 }
 
+TEST_CASE("redis history: a failover excuses only an earlier write with an unknown outcome") {
+  for (const uint64_t failover_epoch : {5, 6}) {
+    for (const bool is_known : {false, true}) {
+      History h;
+      const uint64_t write = h.begin("SET k 1 NX");
+      h.history.record_write(write, /*epoch=*/5);
+      h.end(write, is_known ? "+OK\r\n" : "-UNCERTAIN\r\n");
+      h.history.record_failover(failover_epoch);
+      h.run("GET k", "$1\r\n2\r\n");
+      CHECK(h.is_linearizable() == (failover_epoch == 6 && !is_known));
+    }
+  }
+}
+
 TEST_CASE("redis history: two concurrent clients cannot both take a lock") {
   History h;
   const uint64_t first = h.begin("SET k 1 NX");

@@ -198,6 +198,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "clocks-and-disks",
                                                  "combined",
                                                  "everything",
+                                                 "fenced",
                                                  "hot-key",
                                                  "job-queue",
                                                  "kill",

@@ -104,7 +104,8 @@ void World::excuse_lost_writes(const std::vector<uint32_t>& machines) {
     const auto record = [&](const std::vector<const SimDiskImage*>& survivors, KeyLoss loss) {
       for (const StoredKey& key : find_lost_keys(node(lost).disk(), *configuration, survivors)) {
         const Bucket* bucket = configuration->bucket(std::string_view(key.bucket));
-        if (bucket && bucket->config.write_quorum >= owed().min_durable_quorum) {
+        if (bucket && bucket->config.write_quorum >= owed().min_durable_quorum &&
+            !redis_load_.changes_quorums_of(key.bucket)) {
           // The write was not acknowledged. But without a quorum read, a client may have seen it.
           const BucketConfig& config = bucket->config;
           if (config.write_quorum + config.read_quorum <= config.replication_n)
@@ -172,7 +173,7 @@ void World::track_lasting_faults() {
   if (!owed().keeps_configuration) {
     oracles_->excuse_recreated_buckets();
     bucket_changes_.excuse();
-    redis_load_.excuse_flushes();
+    redis_load_.excuse_configuration();
     job_queue_.excuse();
   }
   // The writes of a lost site may be on a single disk of each other site.

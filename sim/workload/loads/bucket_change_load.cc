@@ -17,6 +17,10 @@ constexpr uint64_t kMaxCommandPauseUs = 1'000'000;
 
 }  // namespace
 
+bool changes_quorums(const Scenario& scenario) {
+  return std::ranges::any_of(scenario.workload.buckets, &WorkloadBucket::change_quorums);
+}
+
 BucketChangeLoad::BucketChangeLoad(const Scenario& scenario) : sites_(scenario.workload.sites) {
   for (const WorkloadBucket& plan : scenario.workload.buckets) {
     if (!plan.change_quorums || bucket_) continue;

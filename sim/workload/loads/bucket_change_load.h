@@ -20,6 +20,9 @@
 
 namespace vordb::sim {
 
+// Whether a bucket of the scenario has `change_quorums`.
+bool changes_quorums(const Scenario& scenario);
+
 class BucketChangeLoad {
  public:
   static constexpr uint64_t kStepUs = 5'000;

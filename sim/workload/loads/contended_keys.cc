@@ -31,6 +31,11 @@ std::shared_ptr<const Configuration> newest_configuration(FaultHost& host) {
 
 }  // namespace
 
+bool is_fenced(const Bucket* database) {
+  return database && database->config.write_quorum + database->config.read_quorum >
+                         database->config.replication_n;
+}
+
 bool ContendedKeys::accepts_operation(KeyId id) const {
   const auto key = keys_.find(id);
   return key != keys_.end() && key->second.remaining_operations > 0 &&
@@ -50,6 +55,7 @@ ContendedKeys::KeyId ContendedKeys::pick(size_t database, const Bucket& bucket, 
   keys_.emplace(next_key_,
                 Key{RedisHistory(name),
                     database,
+                    bucket.id,
                     {bucket.config.replication_n, redis::partition_of(stored, ring_size)},
                     cluster::ring_hash(bucket.id, stored),
                     kCheckedOperations});
@@ -65,6 +71,29 @@ uint64_t ContendedKeys::begin(KeyId id, std::vector<RedisCommand> commands, int6
 
 void ContendedKeys::record_clock(int64_t low_ms) {
   for (auto& [id, key] : keys_) key.history.record_clock(low_ms);
+}
+
+void ContendedKeys::read_failovers(FaultHost& host, const std::vector<uint32_t>& machines,
+                                   Findings& findings) {
+  const Shard* newest = nullptr;
+  for (const uint32_t machine : machines) {
+    for (const Shard& shard : host.machine(machine).shards()) {
+      if (shard.configuration()->is_member(shard.node()) &&
+          (!newest || shard.configuration()->epoch > newest->configuration()->epoch))
+        newest = &shard;
+    }
+  }
+  if (!newest) return;
+  const Configuration& configuration = *newest->configuration();
+  for (auto& [id, key] : keys_) {
+    const Bucket* bucket = configuration.bucket(key.bucket);
+    if (!is_fenced(bucket)) continue;
+    const Home home = configuration.home(key.placement, configuration.site_of(newest->node()));
+    key.history.record_failover(home.failover_epoch);
+    // Until the change completes, a deposed home may still acknowledge writes with the old W.
+    if (bucket->change && home.failover_epoch != 0) retire(key, findings);
+  }
+  remove_unused_keys();
 }
 
 void ContendedKeys::end(KeyId id, uint64_t operation, const std::optional<RedisValue>& reply,
@@ -147,13 +176,16 @@ void ContendedKeys::retire_all(Findings& findings) {
 void ContendedKeys::retire_if(absl::FunctionRef<bool(size_t, const std::string&)> matches,
                               Findings& findings) {
   for (auto& [id, key] : keys_) {
-    if (!matches(key.database, key.history.key())) continue;
-    key.history.check_and_excuse(findings);
-    key.remaining_operations = 0;
-    key.last_fallback.reset();
-    key.is_reading_snapshot = false;
+    if (matches(key.database, key.history.key())) retire(key, findings);
   }
   remove_unused_keys();
+}
+
+void ContendedKeys::retire(Key& key, Findings& findings) {
+  key.history.check_and_excuse(findings);
+  key.remaining_operations = 0;
+  key.last_fallback.reset();
+  key.is_reading_snapshot = false;
 }
 
 }  // namespace vordb::sim

@@ -3,7 +3,8 @@
 //
 // A key is excused from the moment that a node counts a fallback for it. The checks resume once its
 // home must have fetched the writes of all peers again, which is after the home has restarted or
-// changed. The loss of one of its writes with a disk ends its checks.
+// changed. The loss of one of its writes with a disk ends its checks. A fenced database has
+// no fallbacks; see RedisHistory::record_failover().
 #pragma once
 
 #include <cstddef>
@@ -18,6 +19,9 @@
 #include "sim/machine/fault_host.h"
 
 namespace vordb::sim {
+
+// Whether the bucket exists and has W + R > N.
+bool is_fenced(const Bucket* database);
 
 class ContendedKeys {
  public:
@@ -34,7 +38,12 @@ class ContendedKeys {
   uint64_t begin(KeyId id, std::vector<RedisCommand> commands, int64_t low_ms);
   void end(KeyId id, uint64_t operation, const std::optional<RedisValue>& reply, RedisTime time,
            Findings& findings);
+  void record_write(KeyId id, uint64_t operation, uint64_t epoch) {
+    keys_.at(id).history.record_write(operation, epoch);
+  }
   void record_clock(int64_t low_ms);
+  // Reads the failovers from the newest configuration of `machines`, which are in one site.
+  void read_failovers(FaultHost& host, const std::vector<uint32_t>& machines, Findings& findings);
 
   // An excused key whose checks can resume from a snapshot that is read through `machine`.
   struct Resumption {
@@ -59,6 +68,7 @@ class ContendedKeys {
   struct Key {
     RedisHistory history;
     size_t database = 0;
+    BucketId bucket = 0;
     PlacementId placement;
     uint64_t hash = 0;
     size_t remaining_operations = 0;  // 0: the key takes no operation unless its checks resume
@@ -67,6 +77,7 @@ class ContendedKeys {
     bool is_reading_snapshot = false;
   };
 
+  static void retire(Key& key, Findings& findings);
   void remove_unused_keys();
 
   std::map<KeyId, Key> keys_;

@@ -9,6 +9,7 @@
 #include "core/cluster/config/ring.h"
 #include "core/types/redis/data/key_layout.h"
 #include "sim/checkers/redis_oracle.h"
+#include "sim/workload/loads/bucket_change_load.h"
 #include "sim/workload/loads/subscribers.h"
 
 namespace vordb::sim {
@@ -31,7 +32,8 @@ bool begins_calm(Scenario scenario) {
   scenario.faults.every_ms = {};
   scenario.timeline.clear();
   const CpuCost& cost = scenario.cost;
-  return has_only_planned_changes(scenario) && scenario.sites.links.empty() &&
+  return has_only_planned_changes(scenario) && !changes_quorums(scenario) &&
+         scenario.sites.links.empty() &&
          cost.event_us + cost.message_us + cost.script_step_us == 0 &&
          scenario.node.max_requests_in_flight == NodeOptions().max_requests_in_flight &&
          scenario.node.max_bytes_in_flight == NodeOptions().max_bytes_in_flight;
@@ -58,6 +60,8 @@ JobQueueLoad::JobQueueLoad(const Scenario& scenario, FaultHost& host, Chooser& c
 void JobQueueLoad::start() {
   if (clients_.empty()) return;
   database_ = int(chooser_.stream(StreamKind::kJobQueue).below(Decision::kBucket, 3));
+  // The oracle needs fixed quorums, and these runs are the ones that test fenced databases most.
+  if (changes_quorums(scenario_)) database_ = 2;
   for (const ScriptedStep& step : scenario_.timeline) {
     if (!step.follows_previous || &step == scenario_.timeline.data())
       calm_until_us_ = std::min(calm_until_us_, now_us_ + 1000 * step.at_ms);

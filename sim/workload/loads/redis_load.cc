@@ -10,11 +10,13 @@
 #include "core/coordinator/load/admission.h"
 #include "core/env/knobs.h"
 #include "core/types/redis/data/key_layout.h"
+#include "sim/workload/loads/bucket_change_load.h"
 
 namespace vordb::sim {
 
 namespace {
 
+constexpr size_t kChangingDatabase = 1;
 constexpr size_t kStrictDatabase = 2;
 // Short-lived tallies give many checks, and an unknown outcome weakens only one of them.
 constexpr uint64_t kTallyUpdates = 24;
@@ -89,7 +91,7 @@ RedisLoad::RedisLoad(const Scenario& scenario, FaultHost& host, Chooser& chooser
       first_connection_(scenario.workload.clients +
                         (scenario.open_loop.rate == 0 ? 0 : scenario.open_loop.connections)),
       clients_(scenario.redis.clients),
-      has_only_planned_changes_(has_only_planned_changes(scenario)),
+      has_only_planned_changes_(has_only_planned_changes(scenario) && !changes_quorums(scenario)),
       command_names_(scenario.redis.commands.empty() ? redis_data_commands()
                                                      : scenario.redis.commands) {}
 
@@ -126,7 +128,25 @@ bool RedisLoad::is_idle() const {
 
 std::optional<PlacementId> RedisLoad::placement_of(uint64_t key_hash) const {
   const auto found = placements_.find(key_hash);
-  return found == placements_.end() ? std::nullopt : std::optional(found->second);
+  return found == placements_.end() ? std::nullopt : std::optional(found->second.second);
+}
+
+bool RedisLoad::changes_quorums_of(const std::string& bucket) const {
+  return changes_quorums(scenario_) && bucket == redis::database_name(kChangingDatabase);
+}
+
+// The checks follow the configurations, so the reply is not needed. Its ID is one that the
+// BucketChangeLoad ignores.
+void RedisLoad::change_quorums(const ChoiceStream& choices) {
+  if (!is_created_[kChangingDatabase] || !choices.chance(Decision::kOperation, 2'000)) return;
+  const std::vector<uint32_t> machines = host_.machines_in_service();
+  SimNode& node = host_.machine(machines[choices.below(Decision::kNode, machines.size())]);
+  if (!node.is_up() || !host_.accepts_clients(node.number())) return;
+  const BucketConfig level = config_of(choices.below(Decision::kBucket, kCheckedDatabases));
+  ClusterChange change{ClusterChange::Kind::kBucket,
+                       2 * BucketChangeLoad::kFirstRequestId + now_us_, "", /*accept_loss=*/true};
+  change.bucket = {redis::database_name(kChangingDatabase), level.write_quorum, level.read_quorum};
+  node.change_cluster(change);
 }
 
 void RedisLoad::read_clocks(const FaultHost& host) {
@@ -155,6 +175,9 @@ void RedisLoad::step(FaultHost& host, Chooser& chooser, uint64_t now_us, bool is
                      Findings& findings) {
   now_us_ = now_us;
   read_clocks(host);
+  contended_keys_.read_failovers(host, ordering_machines(host), findings);
+  if (is_loading && changes_quorums(scenario_))
+    change_quorums(chooser.stream(StreamKind::kBucketChange, 1));
   if (!is_auditing_) subscribers_.step(host, chooser, is_loading, findings);
   for (const uint32_t machine : host.machines_in_service()) {
     max_transaction_members_ =
@@ -237,6 +260,9 @@ void RedisLoad::continue_contention(FaultHost& host, Chooser& chooser, uint32_t 
   const std::vector<uint32_t> machines = ordering_machines(host);
   SimNode& node = host.machine(machines[choices.below(Decision::kNode, machines.size())]);
   if (!node.is_up() || !host.accepts_clients(node.number())) return;
+  // Without the database's quorums, a deposed home would acknowledge the command.
+  const std::string database = redis::database_name(int(contended_keys_.database(key)));
+  if (!node.configuration_for(first_connection_ + client)->bucket(database)) return;
   clients_[client].connection = plan_contention(choices, key);
   connect(node, client, choices);
 }
@@ -274,6 +300,9 @@ RedisLoad::Connection RedisLoad::plan_connection(const ChoiceStream& choices, ui
     return plan_contention(
         choices, contended_keys_.pick(database, *bucket, configuration.ring_size, choices));
   }
+  if (database == kStrictDatabase && is_fenced(bucket) && is_ordering && !is_configuration_lost_ &&
+      choices.below(Decision::kKey, 2) == 0)
+    return plan_fenced(choices);
   const uint64_t kind = choices.below(Decision::kKey, 6);
   if (kind >= (database == kStrictDatabase ? 4 : 2))
     return plan_tally(choices, database, is_ordering);
@@ -335,6 +364,15 @@ RedisLoad::Connection RedisLoad::plan_updates(const ChoiceStream& choices, size_
   Connection connection{Action::kTally, tallies_[tally].database, tally,
                         split_redis_commands(text)};
   connection.may_be_lost = connection.database == kCheckedDatabases && is_flush_uncertain_;
+  return connection;
+}
+
+RedisLoad::Connection RedisLoad::plan_fenced(const ChoiceStream& choices) {
+  const size_t slot = choices.below(Decision::kKey, FencedOracle::kSlots);
+  Connection connection{Action::kFenced, kStrictDatabase};
+  connection.fenced_call =
+      fenced_keys_.begin(slot, choices.below(Decision::kOperation, 4), clocks_);
+  connection.commands = {connection.fenced_call.command};
   return connection;
 }
 
@@ -493,12 +531,17 @@ void RedisLoad::record_calls(const Client& client) {
 
 ClientObserver RedisLoad::observer_for(uint32_t client) {
   const auto on_submit = [this, client](const ClientRequest& request) {
-    const auto configuration = host_.machine(clients_[client].connection->node)
-                                   .configuration_for(first_connection_ + client);
+    const Connection& connection = *clients_[client].connection;
+    const auto configuration =
+        host_.machine(connection.node).configuration_for(first_connection_ + client);
+    if (connection.action == Action::kContended && request.operation == Operation::kRedisWrite)
+      contended_keys_.record_write(connection.contended_key, connection.operation,
+                                   configuration->epoch);
     const Bucket* bucket = configuration->bucket(request.bucket);
     if (!bucket || request.key.size() <= redis::stored_key("").size()) return;
     placements_[cluster::ring_hash(bucket->id, request.key)] = {
-        bucket->config.replication_n, redis::partition_of(request.key, configuration->ring_size)};
+        bucket->id,
+        {bucket->config.replication_n, redis::partition_of(request.key, configuration->ring_size)}};
   };
   const auto on_reply = [this, client](ClientId, const ClientReply& reply) {
     Connection& connection = *clients_[client].connection;
@@ -599,6 +642,17 @@ void RedisLoad::record_fallback(FaultHost& host, uint32_t machine, uint64_t key_
     findings.record_violation(Property::kRedisNoDisruption,
                               absl::StrCat("n", machine, " executed a command as a fallback"));
   }
+  const auto key = placements_.find(key_hash);
+  if (key != placements_.end() &&
+      std::ranges::all_of(host.machine(machine).shards(), [&](const Shard& shard) {
+        const auto& opened = shard.configuration()->buckets;
+        const auto row = opened.find(key->second.first);
+        return row != opened.end() && is_fenced(&row->second) && !row->second.change;
+      })) {
+    findings.record_violation(
+        Property::kFallbacksHaveCause,
+        absl::StrCat("n", machine, " executed a fallback in a fenced database"));
+  }
   contended_keys_.record_fallback(key_hash, host, now_us, findings);
   for (Client& client : clients_) {
     if (client.audited_key && client.connection) client.connection->may_be_lost = true;
@@ -623,7 +677,10 @@ void RedisLoad::end_connection(Client& client, bool has_crashed, Findings& findi
   if (scenario_.cost.script_step_us != 0) excuse_slow_scripts(exchange);
   const std::optional<RedisValue> last_reply =
       exchange.replies.empty() ? std::nullopt : std::optional(exchange.replies.back());
-  if (connection.action == Action::kContended) {
+  if (connection.action == Action::kFenced) {
+    fenced_keys_.end(connection.fenced_call, last_reply, connection.time, findings);
+  } else if (connection.action == Action::kContended) {
+    contended_keys_.read_failovers(host_, ordering_machines(host_), findings);
     contended_keys_.end(connection.contended_key, connection.operation, last_reply, connection.time,
                         findings);
   } else if (connection.action == Action::kSnapshot) {
@@ -655,6 +712,8 @@ void RedisLoad::record_key_loss(const StoredKey& key, KeyLoss loss, Findings& fi
     return key.bucket == redis::database_name(int(database)) && key.key == redis::stored_key(name);
   };
   contended_keys_.retire_if(is_affected, findings);
+  fenced_keys_.retire_if(
+      [&](const std::string& name) { return is_affected(kStrictDatabase, name); });
   for (size_t database = 0; database <= kCheckedDatabases && loss == KeyLoss::kUnknown;
        ++database) {
     for (const char letter : kSharedKeyLetters) {
@@ -691,6 +750,12 @@ void RedisLoad::record_key_loss(const StoredKey& key, KeyLoss loss, Findings& fi
 void RedisLoad::excuse_order(Findings& findings) {
   is_order_excused_ = true;
   contended_keys_.retire_all(findings);
+  fenced_keys_.retire_if([](const std::string&) { return true; });
+}
+
+void RedisLoad::excuse_configuration() {
+  is_configuration_lost_ = true;
+  fenced_keys_.retire_if([](const std::string&) { return true; });
 }
 
 }  // namespace vordb::sim

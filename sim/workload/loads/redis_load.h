@@ -5,6 +5,8 @@
 // - *Private* and *tally* keys, whose replies are checked (sim/checkers/redis_oracle.h).
 // - *Shared* keys, which receive commands of all types from all clients in all sites. Once the
 //   conflicts are merged, such a key must be the same through all nodes, and follow the model.
+// If the consistent database is fenced, it also has the keys of sim/checkers/fenced_oracle.h. If a
+// bucket of the scenario changes its quorums, so does the database that begins as `session`.
 // An additional database has shared and tally keys. Its first write creates it, and it is
 // occasionally flushed.
 #pragma once
@@ -19,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/checkers/fenced_oracle.h"
 #include "sim/checkers/findings.h"
 #include "sim/checkers/oracle.h"
 #include "sim/checkers/redis_oracle.h"
@@ -59,19 +62,21 @@ class RedisLoad {
   // A restart overlaps a move, or precedes the first database. A new home then cannot know that the
   // stopped node has no writes.
   void excuse_disruption() { has_only_planned_changes_ = false; }
-  // Ends the checks that rely on the flushes that the configuration has recorded.
-  void excuse_flushes() { is_configuration_lost_ = true; }
+  // Ends the checks that rely on the flushes and homes that the configuration has recorded.
+  void excuse_configuration();
   // Starts to read the tally and shared keys. Called once the cluster has converged.
   // `is_corrupt`: a single node has corrupt data, which it cannot replace.
   void begin_audit(FaultHost& host, bool is_corrupt, Findings& findings);
   bool is_idle() const;
+  bool changes_quorums_of(const std::string& bucket) const;
   // The placement of a key that a client has used; nullopt for other hashes.
   std::optional<PlacementId> placement_of(uint64_t key_hash) const;
 
  private:
   // A connection creates a database, uses one of the four kinds of keys, reads a whole contended
   // key, reads and deletes a tally key in a transaction, makes the final read of a tally key,
-  // publishes a message, flushes a database, or makes a step in the final check of a shared key.
+  // publishes a message, flushes a database, makes a step in the final check of a shared key, or
+  // uses a key of `fenced_keys_`.
   enum class Action : uint8_t {
     kCreate,
     kShared,
@@ -83,7 +88,8 @@ class RedisLoad {
     kAudit,
     kPublish,
     kFlush,
-    kSharedAudit
+    kSharedAudit,
+    kFenced
   };
   static constexpr size_t kCheckedDatabases = 3;
 
@@ -101,6 +107,7 @@ class RedisLoad {
     std::vector<RedisCommand> commands = {};
     ContendedKeys::KeyId contended_key = 0;
     uint64_t operation = 0;  // its ID in the history of `contended_key`, or the message's number
+    FencedOracle::Call fenced_call = {};
     uint32_t node = 0;
     uint32_t start_id = 0;  // identifies the node's process, to detect a restart
     std::unique_ptr<ClientSocket> socket = {};
@@ -141,6 +148,7 @@ class RedisLoad {
                              const Configuration& configuration, bool is_ordering);
   Connection plan_contention(const ChoiceStream& choices, ContendedKeys::KeyId key);
   Connection plan_tally(const ChoiceStream& choices, size_t database, bool is_ordering);
+  Connection plan_fenced(const ChoiceStream& choices);
   Connection plan_flush();
   Connection plan_shared_audit(const ChoiceStream& choices, const Client& client) const;
   Connection plan_updates(const ChoiceStream& choices, size_t tally);
@@ -154,6 +162,7 @@ class RedisLoad {
   void end_flush(const std::optional<RedisValue>& reply);
   void end_shared_audit(Client& client, const RedisExchange& exchange, Findings& findings);
   std::optional<RedisModel> state_of(const RedisExchange& snapshot) const;
+  void change_quorums(const ChoiceStream& choices);
   void read_clocks(const FaultHost& host);
   // The keys are named `prefix` and a letter. One of them is the main key.
   RedisCommandGenerator generator_for(const ChoiceStream& choices, const std::string& prefix) const;
@@ -174,7 +183,7 @@ class RedisLoad {
   uint64_t last_flush_us_ = 0;
   bool is_flush_uncertain_ = false;  // a flush is running, or may still take effect
   bool is_configuration_lost_ = false;
-  std::map<uint64_t, PlacementId> placements_;  // by key hash
+  std::map<uint64_t, std::pair<BucketId, PlacementId>> placements_;  // by key hash
   RedisTime clocks_;
   bool have_clocks_differed_ = false;
   std::set<SharedKey> unaudited_shared_keys_;
@@ -183,6 +192,7 @@ class RedisLoad {
   bool is_corrupt_ = false;  // see begin_audit()
   std::vector<std::string> command_names_;
   ContendedKeys contended_keys_;
+  FencedOracle fenced_keys_;
   Subscribers subscribers_{!has_only_planned_changes(scenario_)};
   uint64_t now_us_ = 0;  // at the last step()
   std::vector<Tally> tallies_;
