@@ -80,7 +80,8 @@ std::optional<ClientError> HomeBarrier::check_fenced(const Bucket& database) {
              return node == vnode.self.node || contains(fence.covered, node);
            })) >= std::min(quorum, owners.size());
   };
-  if (!vnode.roles.home.is_failover() || !has_full_copy()) return home_not_ready();
+  if (!vnode.roles.home.is_failover() || !(vnode.roles.peers.empty() || has_full_copy()))
+    return home_not_ready();
   if (!is_reached(vnode.roles.owners) || !is_reached(vnode.roles.next_owners)) {
     if (!state_.is_waiting()) begin(/*is_planned=*/true);  // the owners have changed since
     return home_not_ready();
