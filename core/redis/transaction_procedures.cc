@@ -1,11 +1,13 @@
 // MULTI, EXEC, DISCARD and WATCH. The commands of a transaction on one key run as one request, and
 // so are atomic on the owner that executes them. If they exceed the limits of a request, the
-// transaction fails without effect. Any other transaction runs like a pipeline. A batch of
-// pipelined writes (job.h) runs like a transaction on one key, but need not be atomic.
+// transaction fails without effect. In a transaction on several keys, the commands on each key are
+// one request if they fit (B4 in docs/internals/redis.md). So is a batch of pipelined writes
+// (job.h).
 //
 // After WATCH, the check of the watched key and the commands on that key are one request. The other
 // commands run only if the check has succeeded (B2 in docs/internals/redis.md).
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "core/redis/database_choice.h"
@@ -28,6 +30,7 @@ constexpr std::string_view kTooLargeError =
 struct QueuedCommand {
   const Command* command = nullptr;
   std::string_view encoded;
+  size_t group_size = 1;  // if larger, the next commands belong to the same request
 
   ArgumentList arguments() const {
     ArgumentList decoded;
@@ -80,7 +83,7 @@ Queue commands_on_one_name(Queue queue) {
 
 // How to execute a transaction.
 struct Plan {
-  Queue commands = {};        // the range that must be atomic; empty: run like a pipeline
+  Queue commands = {};        // the range that must be atomic; empty: run key by key
   std::string database = {};  // that of the key of `commands`
   std::string error = {};     // if set, the transaction fails without effect
 };
@@ -132,47 +135,6 @@ Task run_procedure(Job& job, const QueuedCommand& each) {
   append_bounded(job, reply);
 }
 
-// Sends consecutive single requests together, so that their writes share commits. The reply to a
-// write such as GETDEL must not be dropped, so it is sent only if its largest reply would fit.
-Task run_in_order(Job& job, Queue queue) {
-  while (!queue.empty()) {
-    size_t count = 0;
-    std::string error;
-    PendingWrites writes;
-    for (size_t reserved_bytes = 0; count < queue.size(); ++count) {
-      const ArgumentList arguments = queue[count].arguments();
-      if (writes.delays(*queue[count].command, arguments)) break;
-      writes.add(*queue[count].command, arguments);
-      if (writes_and_returns_value(*queue[count].command, arguments)) {
-        reserved_bytes += kMaxValueBytes;
-        if (job.output.size() + reserved_bytes > Job::kMaxReplyBytes) {
-          error = encode_error(Job::kReplyLimitError);
-        } else if (reserved_bytes == kMaxValueBytes) {
-          error = job.check_memory(0);
-        }
-      }
-      if (!error.empty() || !Session::is_single_request(*queue[count].command, arguments)) break;
-    }
-    const auto make = [&](size_t i) {
-      return job.session.key_request(*queue[i].command, queue[i].arguments(),
-                                     std::string(queue[i].encoded));
-    };
-    const auto take = [&](size_t, ClientReply& reply) {
-      reply.operation == Operation::kRedisRead ? append_bounded(job, reply.value)
-                                               : job.out().raw(reply.value);
-      return true;
-    };
-    if (count > 0) {
-      co_await job.send_all(count, make, take);
-    } else if (error.empty()) {
-      co_await run_procedure(job, queue[0]);
-    } else {
-      job.output += error;
-    }
-    queue = queue.subspan(std::max<size_t>(count, 1));
-  }
-}
-
 // If all keys of SINTER, SUNION, SDIFF or SINTERCARD are equal, the reply follows from the set's
 // size if this is true, and otherwise equals that of SMEMBERS.
 bool needs_only_size(const QueuedCommand& each) {
@@ -221,6 +183,149 @@ ClientRequest program_request(Job& job, Queue commands, std::string_view program
   }
   request.is_read_only = request.operation == Operation::kRedisWrite && !writes;
   return request;
+}
+
+// Whether the request had no effect, because it exceeds a limit or one of its scripts was aborted.
+bool needs_splitting(const ClientReply& reply) {
+  return is_too_large(reply) ||
+         (reply.kind == ClientReply::Kind::kError && reply.error.code == ErrorCode::kBadRequest);
+}
+
+// Returns the requests at the start of `queue` that can be sent together, so that their writes
+// share commits. The reply to a write such as GETDEL must not be dropped, so it is sent only if its
+// largest reply would fit. Otherwise the reason is stored in `error`.
+std::vector<Queue> next_requests(Job& job, Queue queue, std::string* error) {
+  std::vector<Queue> requests;
+  PendingWrites writes;
+  for (size_t reserved_bytes = 0; !queue.empty(); queue = queue.subspan(queue[0].group_size)) {
+    const Queue group = queue.first(queue[0].group_size);
+    const PendingWrites earlier = writes;
+    bool returns_value = false;
+    for (const QueuedCommand& each : group) {
+      const ArgumentList arguments = each.arguments();
+      if (earlier.delays(*each.command, arguments)) return requests;
+      writes.add(*each.command, arguments);
+      returns_value |= writes_and_returns_value(*each.command, arguments);
+    }
+    if (returns_value) {
+      reserved_bytes += kMaxValueBytes;
+      if (job.output.size() + reserved_bytes > Job::kMaxReplyBytes) {
+        *error = encode_error(Job::kReplyLimitError);
+      } else if (reserved_bytes == kMaxValueBytes) {
+        *error = job.check_memory(0);
+      }
+    }
+    if (!error->empty() ||
+        (group.size() == 1 && !Session::is_single_request(*group[0].command, group[0].arguments())))
+      break;
+    requests.push_back(group);
+  }
+  return requests;
+}
+
+void append_replies(Job& job, Queue group, const ClientReply& reply) {
+  std::string_view rest = reply.value;
+  for (const QueuedCommand& each : group) {
+    const bool is_whole = group.size() == 1 || reply.kind == ClientReply::Kind::kError;
+    const std::string_view own = is_whole ? rest : take_reply(rest);
+    each.command->runs_as_mutation() ? job.out().raw(own) : append_bounded(job, own);
+  }
+}
+
+Task run_in_order(Job& job, Queue queue) {
+  while (!queue.empty()) {
+    std::string error;
+    const std::vector<Queue> requests = next_requests(job, queue, &error);
+    if (requests.empty()) {
+      if (error.empty()) co_await run_procedure(job, queue[0]);
+      for (size_t i = 0; i < queue[0].group_size; ++i) job.output += error;
+      queue = queue.subspan(queue[0].group_size);
+      continue;
+    }
+    std::vector<std::pair<Queue, size_t>> rejected;  // with the offset of their replies
+    const auto make = [&](size_t i) {
+      const Queue group = requests[i];
+      if (group.size() > 1) return program_request(job, group, encode_program(group));
+      return job.session.key_request(*group[0].command, group[0].arguments(),
+                                     std::string(group[0].encoded));
+    };
+    const auto take = [&](size_t i, ClientReply& reply) {
+      if (requests[i].size() > 1 && needs_splitting(reply)) {
+        rejected.emplace_back(requests[i], job.output.size());
+      } else {
+        append_replies(job, requests[i], reply);
+      }
+      queue = queue.subspan(requests[i].size());
+      return true;
+    };
+    co_await job.send_all(requests.size(), make, take);
+    size_t inserted = 0;
+    for (const auto& [group, offset] : rejected) {
+      std::vector<QueuedCommand> separate(group.begin(), group.end());
+      separate[0].group_size = 1;
+      const size_t end = job.output.size();
+      co_await run_in_order(job, separate);
+      std::rotate(job.output.begin() + ptrdiff_t(offset + inserted),
+                  job.output.begin() + ptrdiff_t(end), job.output.end());
+      inserted += job.output.size() - end;
+    }
+  }
+}
+
+// The commands of a transaction on one of its keys.
+struct KeyGroup {
+  std::vector<size_t> indexes;
+  size_t position = 0;  // the index of the command in whose place the group runs
+};
+
+// Groups the single-key commands at the start of `queue`, in the order of execution. A group runs
+// in the place of its first command or its last push, which must follow all earlier writes (B3).
+std::vector<KeyGroup> group_by_key(Queue queue) {
+  std::vector<KeyGroup> groups;
+  std::map<std::string_view, size_t> group_of_key;
+  for (size_t i = 0; i < queue.size(); ++i) {
+    const Command& command = *queue[i].command;
+    const ArgumentList arguments = queue[i].arguments();
+    if (!command.on_key || !has_one_key(command, arguments)) break;
+    const auto [row, is_new] = group_of_key.emplace(first_key(command, arguments), groups.size());
+    KeyGroup& group = is_new ? groups.emplace_back() : groups[row->second];
+    group.indexes.push_back(i);
+    if (is_new || command.has(Command::kPushes)) group.position = i;
+  }
+  std::ranges::sort(groups, {}, &KeyGroup::position);
+  return groups;
+}
+
+// Restores the order of the replies after `offset`, which belong to the commands in `indexes`.
+void sort_replies(std::string& output, size_t offset, std::span<const size_t> indexes) {
+  if (std::ranges::is_sorted(indexes)) return;
+  const std::string unsorted = output.substr(offset);
+  std::string_view rest = unsorted;
+  std::vector<std::string_view> replies(indexes.size());
+  for (const size_t index : indexes) replies[index] = take_reply(rest);
+  output.resize(offset);
+  for (const std::string_view reply : replies) output += reply;
+}
+
+// Runs the commands on each key as one request. None moves past a command of another kind.
+Task run_by_key(Job& job, Queue queue) {
+  while (!queue.empty()) {
+    std::vector<QueuedCommand> sorted;
+    std::vector<size_t> indexes;
+    for (const KeyGroup& group : group_by_key(queue)) {
+      const size_t first = sorted.size();
+      for (const size_t index : group.indexes) sorted.push_back(queue[index]);
+      indexes.insert(indexes.end(), group.indexes.begin(), group.indexes.end());
+      if (group.indexes.size() > 1 &&
+          Program(encode_program(Queue(sorted).subspan(first))).is_valid())
+        sorted[first].group_size = group.indexes.size();
+    }
+    if (sorted.empty()) sorted.push_back(queue[0]);
+    const size_t offset = job.output.size();
+    co_await run_in_order(job, sorted);
+    sort_replies(job.output, offset, indexes);
+    queue = queue.subspan(sorted.size());
+  }
 }
 
 // The commands on the key run as early as possible, so that no other command, such as SELECT, has
@@ -318,11 +423,11 @@ Task run_watched(Job& job, Queue queue, const Watch& watch) {
   job.out().array(queue.size());
   size_t next = 0;
   for (const size_t index : indexes) {
-    co_await run_in_order(job, queue.subspan(next, index - next));
+    co_await run_by_key(job, queue.subspan(next, index - next));
     job.output += take_reply(replies);
     next = index + 1;
   }
-  co_await run_in_order(job, queue.subspan(next));
+  co_await run_by_key(job, queue.subspan(next));
 }
 
 }  // namespace
@@ -387,7 +492,7 @@ Task exec(Job& job, Arguments) {
   if (!plan.commands.empty()) {
     co_await run_atomically(job, queue, plan);
   } else {
-    co_await run_in_order(job, queue);
+    co_await run_by_key(job, queue);
   }
 }
 

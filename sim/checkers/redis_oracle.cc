@@ -98,6 +98,9 @@ bool RedisTally::is_near_expiry(RedisTime now) const {
 }
 
 std::string RedisTally::drain() const {
+  // A command on another key must not separate those on this one (B4).
+  if (kind_ == Kind::kQueue && update_count_ % 2 == 0)
+    return absl::StrCat("MULTI;LRANGE ", key_, " 0 0;EXISTS absent;LPOP ", key_, ";EXEC");
   if (kind_ == Kind::kQueue) return absl::StrCat("MULTI;LPOP ", key_, " 3;EXEC");
   return absl::StrCat("MULTI;HKEYS ", key_, ";DEL ", key_, ";EXEC");
 }
