@@ -69,11 +69,15 @@ void DiskOracle::on_configuration(uint32_t node, const Configuration& configurat
     const auto is_other = [&](NodeNumber owner) {
       return owner != vnode.member && configuration.is_member(owner);
     };
-    bool is_sole_owner = true;
+    bool has_other_owners = false;
+    bool has_other_next_owners = false;
     for (SiteId site = 0; site < SiteId(configuration.sites.size()); ++site) {
-      is_sole_owner &= std::ranges::none_of(configuration.owners(id, site), is_other) &&
-                       std::ranges::none_of(configuration.next_owners(id, site), is_other);
+      has_other_owners |= std::ranges::any_of(configuration.owners(id, site), is_other);
+      has_other_next_owners |= std::ranges::any_of(configuration.next_owners(id, site), is_other);
     }
+    const bool is_sole_owner = !has_other_owners && !has_other_next_owners;
+    // A forced recovery and a join can both occur between two calls.
+    vnode.has_preallocated |= !has_other_owners && has_other_next_owners;
     // The draining owners of a partition need not store this placement.
     vnode.has_preallocated |= is_sole_owner && !configuration.partition(id).draining_owners.empty();
     vnode.has_preallocated |= std::exchange(vnode.is_sole_owner, is_sole_owner) && !is_sole_owner;
