@@ -120,15 +120,15 @@ TEST_CASE("peer receiver: an oversized batch is rejected from its header alone")
 TEST_CASE("peer receiver: an unsupported version is rejected with the supported range") {
   TestReceiver side;
   RawClient client(side.port);
-  client.send(hello_batch(9, 10));
+  client.send(hello_batch(kMaxPeerVersion + 1, kMaxPeerVersion + 2));
   const auto welcome = read_single<pb::PeerWelcome>(client);
   CHECK(welcome.version() == 0);
-  CHECK(welcome.reject_reason() == "supported protocol versions are 8 to 8");
+  CHECK(welcome.reject_reason() == "supported protocol versions are 9 to 9");
   CHECK(client.read_to_end() == "");
   CHECK(side.shared->counters.connections_rejected == 1);
   // A newer node that still supports this version is accepted.
   RawClient newer(side.port);
-  newer.send(hello_batch(1, 9));
+  newer.send(hello_batch(1, kMaxPeerVersion + 1));
   CHECK(read_single<pb::PeerWelcome>(newer).version() == kMaxPeerVersion);
 }
 
