@@ -51,7 +51,7 @@ for ($i = 0; $i < 50; $i++) {
 }
 """
 # In both applications, a job appends its name to the file `runs`. The job `flaky` fails in its first
-# run, and `slow` does not end until the file `resume` exists.
+# run, and `slow` does not end until the file `resume` exists. In Celery, a `chord` follows four others.
 SIDEKIQ_APPLICATION = """
 require 'sidekiq'
 Redis.silence_deprecations = true
@@ -70,8 +70,11 @@ def enqueue = STDIN.read.split.each { |name| name.start_with?('later') ? Job.per
 """
 CELERY_APPLICATION = """
 import os, sys, time, celery
-app = celery.Celery(broker=os.environ['REDIS_URL'])
-app.conf.task_acks_late = True
+app = celery.Celery(broker=os.environ['REDIS_URL'], backend=os.environ['REDIS_URL'])
+app.conf.update(task_acks_late=True, task_ignore_result=True)
+@app.task(name='part', ignore_result=False)
+def part():
+    return 1
 @app.task(name='job', autoretry_for=[ValueError], default_retry_delay=1)
 def job(name):
     with open('runs', 'a') as runs:
@@ -82,23 +85,29 @@ def job(name):
         time.sleep(0.1)
 if __name__ == '__main__':
     for name in sys.stdin.read().split():
-        job.apply_async([name], countdown=2 if name.startswith('later') else None)
+        if name.startswith('chord'):
+            celery.chord([part.s()] * 4)(job.si(name))
+        else:
+            job.apply_async([name], countdown=2 if name.startswith('later') else None)
 """
 
 
 class ProxyTest(RedisTest):
-    def start(self, size=3):
-        """Returns the port of HAProxy, with the configuration that the guide describes."""
-        self.nodes = self.start_cluster(size)
-        return self.start_haproxy()
+    def start(self):
+        """Returns the port of an HAProxy that spreads connections over three nodes, as if each had its own host."""
+        self.nodes = self.start_cluster(3)
+        return self.start_haproxy(is_sticky=False)
 
-    def start_haproxy(self, ca_file=None):
+    def start_haproxy(self, ca_file=None, is_sticky=True, first=0):
+        """Returns the port of HAProxy with the shipped configuration, except that it begins with the node `first`."""
         port = free_port()
         text = (SOURCE_DIR / "deploy/haproxy/haproxy.cfg").read_text().replace("127.0.0.1:6379", f"127.0.0.1:{port}")
-        text = re.sub(r"  server .*\n", "", text) + "".join(
-            f"  server {node.name} 127.0.0.1:{node.redis_port} port {node.http_port}\n" for node in self.nodes)
-        (self.directory / "haproxy.cfg").write_text(text)
-        self.spawn("haproxy", "/usr/sbin/haproxy", "-db", "-f", self.directory / "haproxy.cfg",
+        text = re.sub(r"  server .*\n" if is_sticky else r"  (server|stick).*\n", "", text)
+        text = text.replace("balance random", "balance leastconn") + "".join(
+            f"  server {node.name} 127.0.0.1:{node.redis_port} port {node.http_port}\n"
+            for node in self.nodes[first:] + self.nodes[:first])
+        (path := self.directory / f"haproxy{port}.cfg").write_text(text)
+        self.spawn("haproxy", "/usr/sbin/haproxy", "-db", "-f", path,
                    env={"VORDB_CA_FILE": ca_file} if ca_file else {})
         tls = ssl.create_default_context(cafile=ca_file) if ca_file else None
         wait_until("HAProxy is ready", lambda: self.connect(port, tls=tls).call("PING") == b"PONG")
@@ -112,7 +121,8 @@ class ApplicationTest(ProxyTest):
 
     def test_two_nodes_serve_when_either_is_lost(self):
         for lost in 0, 1:
-            client = redis.Redis(port=self.start(2), **RETRY)
+            self.nodes = self.start_cluster(2)
+            client = redis.Redis(port=self.start_haproxy(), **RETRY)
             self.addCleanup(client.connection_pool.disconnect)
             client.ping()
             self.nodes[lost].kill()
@@ -196,7 +206,7 @@ class JobQueueTests:
         super().setUp()
         (self.directory / self.application[0]).write_text(self.application[1])
         (self.directory / "runs").touch()
-        self.port = self.start()
+        self.nodes = self.start_cluster(3)
 
     def options(self, port):
         return dict(env={**ENVIRONMENT, "REDIS_URL": f"redis://127.0.0.1:{port}/0"}, cwd=self.directory)
@@ -229,7 +239,7 @@ class JobQueueTests:
         first.send_signal(self.stop_signal)
         first.wait(60)
         (self.directory / "resume").touch()
-        names = ["flaky", *(f"{kind}{number}" for kind in ("now", "later") for number in range(100))]
+        names = ["flaky", *(f"{kind}{number}" for kind in ("now", "later", "chord") for number in range(100))]
         for index, port in enumerate(ports):
             self.start_worker(port)
             self.enqueue(port, names[index::3])
@@ -238,11 +248,12 @@ class JobQueueTests:
             self.assertNotIn("\nvordb_redis_unsupported_total{", node.request("GET", "/metrics").text)
 
     def test_each_job_runs_once_during_rolling_restarts(self):
-        for _ in self.nodes:
-            self.start_worker(self.port)
+        ports = [self.start_haproxy(first=index) for index in range(3)]
+        for port in ports:
+            self.start_worker(port)
         names = [f"now{number}" if number % 50 else f"later{number}" for number in range(JOBS)]
         with ThreadPoolExecutor() as pool:
-            producers = [pool.submit(self.enqueue, self.port, names[index::3]) for index in range(3)]
+            producers = [pool.submit(self.enqueue, ports[index], names[index::3]) for index in range(3)]
             wait_until("the first job has run", self.runs)
             self.assertEqual(self.restart_one_by_one(self.nodes), 0)
             for producer in producers:
