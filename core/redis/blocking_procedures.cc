@@ -38,6 +38,10 @@ Task try_pop(Job& job, const MultiPop& pop, std::string_view key, Attempt* attem
   job.output.resize(before);
 }
 
+bool have_pops_ended(const Job& job) {
+  return job.command().has(Command::kBlocks) && job.session.host.have_blocking_pops_ended();
+}
+
 // With several keys, reads first find those that exist. A pop costs a commit even if it fails.
 Task pop_first(Job& job, const MultiPop& pop, Attempt* attempt) {
   const Arguments keys = pop.keys();
@@ -110,7 +114,8 @@ class Waiters {
 
   // An element that is popped for a client that has gone would be lost.
   Task pop_from(size_t index, Attempt* attempt) {
-    if (job_.session.may_block()) co_await try_pop(job_, pop_, pop_.keys()[index], attempt);
+    if (job_.session.may_block() && !have_pops_ended(job_))
+      co_await try_pop(job_, pop_, pop_.keys()[index], attempt);
     if (is_transient(attempt->reply)) *attempt = {};
   }
 
@@ -132,12 +137,20 @@ Task block(Job& job, const MultiPop& pop, uint64_t start_us, Attempt* attempt) {
   if (!continues()) co_return;
   Waiters waiters(job, pop);
   session.begin_blocking(waiters.id());
-  while (continues()) {
+  while (continues() && !have_pops_ended(job)) {
     co_await waiters.renew(attempt);
     if (continues()) co_await waiters.suspend(remaining_ms(), attempt);
   }
   session.end_blocking();
   co_await waiters.remove();
+}
+
+// A reply before the drain would make the client repeat the command, or close its connections.
+Task await_drain(Job& job, const MultiPop& pop) {
+  Waiters unregistered(job, pop);
+  job.session.begin_blocking(unregistered.id());
+  for (Attempt none; job.session.may_block();) co_await unregistered.suspend(UINT64_MAX, &none);
+  job.session.end_blocking();
 }
 
 }  // namespace
@@ -149,8 +162,14 @@ Task multi_pop(Job& job, Arguments args) {
   // In a transaction, the job's command is EXEC, which never blocks.
   const bool blocks = job.command().has(Command::kBlocks);
   Attempt attempt;
+  if (have_pops_ended(job)) {
+    co_await await_drain(job, pop);
+    job.session.host.end_connection();
+    co_return job.out().error("LOADING the node is shutting down; retry on another node");
+  }
   co_await pop_first(job, pop, &attempt);
   if (blocks) co_await block(job, pop, start_us, &attempt);
+  if (!attempt.has_result() && have_pops_ended(job)) co_await await_drain(job, pop);
   // The commands that follow must not run as if the wait had ended normally.
   if (blocks && !attempt.has_result() && !job.session.may_block())
     job.session.host.end_connection();

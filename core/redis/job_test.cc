@@ -37,6 +37,7 @@ class Host final : public SessionHost {
   bool try_make_room() override { return true; }
   bool is_ready() const override { return true; }
   bool fails_health_checks() const override { return false; }
+  bool have_blocking_pops_ended() const override { return false; }
   const Configuration& configuration() const override { return configuration_; }
   uint64_t wall_us() const override { return 0; }
   uint64_t monotonic_us() const override { return 0; }

@@ -90,6 +90,8 @@ class SessionHost {
 
   // Whether the connection may be a health check that must fail because the node is draining.
   virtual bool fails_health_checks() const = 0;
+  // Whether the node is about to close its connections, so that a worker must not get another job.
+  virtual bool have_blocking_pops_ended() const = 0;
   virtual const Configuration& configuration() const = 0;
   virtual uint64_t wall_us() const = 0;
   virtual uint64_t monotonic_us() const = 0;

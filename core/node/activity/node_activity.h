@@ -104,12 +104,21 @@ class NodeActivity {
   // Records a successful readiness probe. is_probed() tells whether those arrive regularly.
   void record_probe(Protocol protocol, uint64_t now_us);
   bool is_probed(Protocol protocol, uint64_t now_us) const;
+  void record_blocking_pop() { has_blocking_pops_.store(true, std::memory_order_relaxed); }
+  // Makes commands such as BLPOP take no more elements. Returns whether any client has used one.
+  bool end_blocking_pops() {
+    have_blocking_pops_ended_ = true;
+    return has_blocking_pops_;
+  }
+  bool have_blocking_pops_ended() const { return have_blocking_pops_ended_; }
 
  private:
   System& system_;
   std::atomic<uint64_t> last_client_id_ = 0;
   std::atomic<uint64_t> slow_threshold_us_ = UINT64_MAX;
   std::atomic<uint64_t> draining_since_us_ = 0;
+  std::atomic<bool> has_blocking_pops_ = false;
+  std::atomic<bool> have_blocking_pops_ended_ = false;
 
   mutable std::mutex mutex_;
   std::map<uint64_t, const ClientRecord*> clients_;

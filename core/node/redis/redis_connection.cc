@@ -294,6 +294,7 @@ void RedisConnection::start_command() {
       if (const redis::Command* const resolved = redis::resolve_command(arguments, &error))
         ring_.at(number).counted = resolved;
     }
+    if (command->has(redis::Command::kBlocks)) activity().record_blocking_pop();
     has_used_database_ |= key || command->has(redis::Command::kScript);
     has_checked_health_ |= command->procedure == redis::procedure::ping ||
                            command->procedure == redis::procedure::role;

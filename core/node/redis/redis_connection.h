@@ -81,6 +81,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   }
   bool is_ready() const override { return shared_->backend.is_ready(); }
   bool fails_health_checks() const override;
+  bool have_blocking_pops_ended() const override { return activity().have_blocking_pops_ended(); }
   const Configuration& configuration() const override {
     return shared_->access.authenticator.configuration();
   }

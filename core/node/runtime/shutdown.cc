@@ -9,6 +9,8 @@ namespace {
 // Unless requests are still executing, a shutdown must take at most 5 s, including closing the
 // store.
 constexpr uint64_t kDrainMs = 3500;
+// The time for queue workers to record or acknowledge the jobs that they have just popped (B1).
+constexpr uint64_t kLastJobsMs = 500;
 constexpr uint64_t kExtensionMs = 60'000;
 // These three are limits for a blocked shard. Otherwise the shard responds at once, the membership
 // actor ends a handover that stalls, and the broadcaster gives up on silent members.
@@ -63,8 +65,12 @@ void Shutdown::hand_over() {
   first_.post([this] { has_first_shard_run_ = true; });
   node_.admin().hand_over(in_this_step([this](const AdminOutcome& outcome) {
     end_handover(outcome.error);
+    NodeActivity& activity = node_.activity();
     // A load balancer whose probes are refused may cut the connections that still await responses.
-    drain(node_.activity().is_probed(Protocol::kHttp, node_.activity().draining_since_us()));
+    const auto next = [this, &activity] {
+      drain(activity.is_probed(Protocol::kHttp, activity.draining_since_us()));
+    };
+    activity.end_blocking_pops() ? begin_step(kLastJobsMs, next) : next();
   }));
 }
 

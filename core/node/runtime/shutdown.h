@@ -2,7 +2,7 @@
 //
 // 1. It reports that it is not ready, and keeps serving until its load balancers have noticed.
 // 2. It hands its home replicas over to other members.
-// 3. It stops accepting requests, and completes those in flight.
+// 3. It ends blocking pops, then stops accepting requests, and completes those in flight.
 // 4. It ends its stream of pub/sub messages, once the other members have all of it.
 //
 // No step has a fixed time limit while it makes progress. The procedure runs on an event loop of
