@@ -74,7 +74,12 @@ TEST_CASE("request cost: no local Redis command exceeds its recorded count by mo
 
 TEST_CASE("request cost: no replicated Redis command exceeds its recorded count by more than 3%" *
           doctest::test_suite("long") * doctest::skip(!kIsRecorded)) {
-  CHECK(check_recorded_counts("[A-Z]+ 3") == 8);
+  CHECK(check_recorded_counts("(?!LPUSH|RPOP|ZADD)[A-Z]+ 3") == 5);
+}
+
+TEST_CASE("request cost: no replicated queue command exceeds its recorded count by more than 3%" *
+          doctest::test_suite("long") * doctest::skip(!kIsRecorded)) {
+  CHECK(check_recorded_counts("(LPUSH|RPOP|ZADD) 3") == 3);
 }
 
 }  // namespace vordb::properties::request_cost_test

@@ -143,16 +143,21 @@ TEST_CASE("swarm: 100 more fresh seeds of one node" * doctest::test_suite("long"
 
 // Each scenario gets a few seeds of its own, because equal seeds would select the same faults and
 // fault points. Full property coverage is left to the nightly run.
-TEST_CASE("swarm: fresh seeds of each cluster scenario pass" * doctest::test_suite("long")) {
+static void check_fresh_seeds(uint64_t from, std::initializer_list<const char*> scenarios) {
   constexpr uint64_t kSeeds = 6;
-  uint64_t from = 0;
-  for (const char* scenario :
-       {"three-node-crashes", "partitions", "clocks-and-disks", "ttl-and-deletes",
-        "membership-churn", "buckets", "bootstrap", "everything", "kill", "partition-delay",
-        "combined", "users", "permanent-faults"}) {
+  for (const char* scenario : scenarios) {
     check_passes("--set duration_ms=4000 --jobs 2" + fresh_seeds(from, kSeeds), scenario);
     from += kSeeds;
   }
+}
+
+TEST_CASE("swarm: fresh seeds of the cluster scenarios pass" * doctest::test_suite("long")) {
+  check_fresh_seeds(0, {"three-node-crashes", "partitions", "clocks-and-disks", "ttl-and-deletes",
+                        "membership-churn", "buckets", "bootstrap", "users"});
+}
+
+TEST_CASE("swarm: fresh seeds of the chaos scenarios pass" * doctest::test_suite("long")) {
+  check_fresh_seeds(48, {"everything", "kill", "partition-delay", "combined", "permanent-faults"});
 }
 
 TEST_CASE("swarm: fresh seeds recover from a hot key and from overload" *
