@@ -200,20 +200,21 @@ std::vector<Queue> next_requests(Job& job, Queue queue, std::string* error) {
   for (size_t reserved_bytes = 0; !queue.empty(); queue = queue.subspan(queue[0].group_size)) {
     const Queue group = queue.first(queue[0].group_size);
     const PendingWrites earlier = writes;
-    bool returns_value = false;
+    size_t values = 0;
     for (const QueuedCommand& each : group) {
       const ArgumentList arguments = each.arguments();
       if (earlier.delays(*each.command, arguments)) return requests;
       writes.add(*each.command, arguments);
-      returns_value |= writes_and_returns_value(*each.command, arguments);
+      values += size_t{writes_and_returns_value(*each.command, arguments)};
     }
-    if (returns_value) {
+    if (values != 0) {
       reserved_bytes += kMaxValueBytes;
       if (job.output.size() + reserved_bytes > Job::kMaxReplyBytes) {
         *error = encode_error(Job::kReplyLimitError);
       } else if (reserved_bytes == kMaxValueBytes) {
         *error = job.check_memory(0);
       }
+      reserved_bytes += (values - 1) * kMaxValueBytes;  // in case the group is split
     }
     if (!error->empty() ||
         (group.size() == 1 && !Session::is_single_request(*group[0].command, group[0].arguments())))
