@@ -119,7 +119,9 @@ class Runner:
                 if path.is_file() and not (ROOT / path.relative_to(COPY)).exists():
                     path.unlink()
         require("git", "init", "--quiet", cwd=COPY)  # `git apply` would use the outer repository
-        require("cmake", "--preset", "mutants", cwd=COPY)
+        # Each mutant then recompiles only its own files.
+        mutated = {name for path in ROOT.glob("scenarios/mutants/*.patch") for name in Mutant(path).files}
+        require("cmake", "--preset", "mutants", f"-DVORDB_UNITY_EXCLUDE={';'.join(sorted(mutated))}", cwd=COPY)
 
     @staticmethod
     def restore(name):
