@@ -21,7 +21,8 @@ struct Addressing {
 struct MemberEndpoint {
   uint64_t start_id = 0;
   std::string address;
-  VORDB_FIELDS(MemberEndpoint, start_id, address)
+  uint64_t predecessor_id = 0;  // of the process that served before it; 0: none, or not known yet
+  VORDB_FIELDS(MemberEndpoint, start_id, address, predecessor_id)
 };
 
 }  // namespace vordb

@@ -298,7 +298,11 @@ void Broadcaster::check_processes(Turn& turn) {
   for (const auto& [node, endpoint] : *turn.endpoints) {
     Process& process = processes_[node];
     if (process.start_id == endpoint.start_id) continue;
-    if (process.start_id != 0 && process.was_available && !process.has_ended)
+    // The predecessor may have run, and published, entirely behind a partition. A node that is
+    // starting has no subscribers yet.
+    if (endpoint.predecessor_id != 0 &&
+        !(process.has_ended && process.start_id == endpoint.predecessor_id) &&
+        (process.start_id != 0 || turn.service == ServiceLevel::kNormal))
       report_failed_process(node, turn);
     process = {endpoint.start_id};
     if (const auto found = receivers_.find(node); found != receivers_.end())

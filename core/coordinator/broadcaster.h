@@ -45,8 +45,8 @@ class Broadcaster {
   // (`client`), or the driver's report of whether this node is busy (`from` is 0, no `client`).
   void receive(BroadcastReply&& reply, Turn& turn);
   void tick(Turn& turn);
-  // Resets the state of each member that has a new process, and reports a loss if the old one may
-  // have published and has not ended its stream. Call on shard 0 when Turn::endpoints changes.
+  // Resets the state of each member that has a new process, and reports a loss unless its
+  // predecessor has ended its stream. Call on shard 0 when Turn::endpoints changes.
   void check_processes(Turn& turn);
 
   size_t unfinished_requests() const {

@@ -530,6 +530,28 @@ TEST_CASE_FIXTURE(Cluster, "P1: the failure of a process counts as a loss") {
   CHECK(losses(b) == 1);
 }
 
+TEST_CASE_FIXTURE(Cluster, "P1: a process that a node has never seen may have published") {
+  const auto cut = [&](size_t from, size_t to, const pb::PeerMessage&) {
+    return (from == a && to == b) || (from == b && to == a);
+  };
+  SUBCASE("it starts behind a partition") {
+    await(harness.submit_exit(a));
+    harness.link_filter = cut;
+    REQUIRE(harness.restart(a).ok());
+  }
+  SUBCASE("the node starts behind a partition") {
+    harness.link_filter = cut;
+    REQUIRE(harness.restart(b).ok());
+  }
+  harness.run_for(15'000);
+  REQUIRE(await(harness.submit(a, publication())) == "");
+  const ptrdiff_t earlier_losses = losses(b);
+  REQUIRE(harness.restart(a).ok());
+  harness.link_filter = nullptr;
+  harness.run_for(5'000);
+  CHECK(losses(b) == earlier_losses + 1);
+}
+
 TEST_CASE_FIXTURE(Cluster, "P1: a planned restart loses and reports nothing") {
   const auto is_broadcast = [](const pb::PeerMessage& m) { return m.has_broadcast(); };
   harness.drop_filter = is_broadcast;

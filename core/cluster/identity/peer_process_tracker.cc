@@ -35,7 +35,8 @@ const AcceptedProcess* PeerProcessTracker::find(NodeNumber node) const {
 
 std::map<NodeNumber, MemberEndpoint> PeerProcessTracker::endpoints() const {
   std::map<NodeNumber, MemberEndpoint> endpoints;
-  for (const auto& [node, start] : accepted_processes_) endpoints[node] = {start.id, start.address};
+  for (const auto& [node, start] : accepted_processes_)
+    endpoints[node] = {start.id, start.address, start.predecessor_id};
   return endpoints;
 }
 
@@ -61,6 +62,7 @@ PeerProcessTracker::Verdict PeerProcessTracker::consider(const Candidate& candid
   accepted.id = candidate.history.current.id;
   accepted.address = candidate.address;
   accepted.has_ended = false;
+  accepted.predecessor_id = candidate.history.predecessor_id();
   const bool newly_serving =
       record_heartbeat(candidate.node, candidate.history.current, candidate.is_serving);
   return changed || newly_serving ? Verdict::kUpdated : Verdict::kUnchanged;

@@ -28,7 +28,9 @@ struct AcceptedProcess {
   bool has_ended = false;       // whether the accepted process is known to have stopped
   // If this node lags behind the member: the wall time up to which it has its writes. Otherwise 0.
   uint64_t synced_ms = 0;
-  VORDB_FIELDS(AcceptedProcess, id, address, last_serving, serving_address, has_ended, synced_ms)
+  uint64_t predecessor_id = 0;  // see MemberEndpoint; not persisted
+  VORDB_FIELDS(AcceptedProcess, id, address, last_serving, serving_address, has_ended, synced_ms,
+               predecessor_id)
 };
 
 class PeerProcessTracker {

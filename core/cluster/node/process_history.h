@@ -34,6 +34,11 @@ struct ProcessHistory {
   std::vector<ProcessRecord> earlier_serving = {};
   bool has_handed_over = false;  // `last_serving` has completed its handover (H5)
 
+  // The last process that served before the current one; 0: none.
+  uint64_t predecessor_id() const {
+    if (last_serving.id != current.id) return last_serving.id;
+    return earlier_serving.empty() ? 0 : earlier_serving.back().id;
+  }
   // Records the current process as the last to serve.
   void mark_serving() {
     if (last_serving.boot != 0 && last_serving.id != current.id)
