@@ -12,6 +12,16 @@ constexpr uint32_t kFirstSubscriber = 1 << 21;
 // Each matches the channel "news". The others must neither add messages nor hide these.
 constexpr const char* kMatchingPatterns[] = {"ne*", "n[a-f]ws", "n?ws", "\\news", "*s", "ne[^x]*"};
 constexpr const char* kOtherPatterns[] = {"na*", "n[f-z]ws", "new", "news?", "nf*", "m*", "\\*"};
+// A receiver does not know the transit time, so a lost message seems up to this much more recent.
+constexpr uint64_t kMaxTransitMs = 300;
+
+bool is_known_to_all(FaultHost& host, const SimNode& node) {
+  return !node.is_up() || std::ranges::all_of(host.machines_in_service(), [&](uint32_t machine) {
+    const SimNode& other = host.machine(machine);
+    return !other.is_up() || !other.shards()[0].is_ready() ||
+           other.shards()[0].configuration()->is_member(node.shards()[0].node());
+  });
+}
 }  // namespace
 
 std::vector<RedisCommand> redis_login(const SimNode& node) {
@@ -25,6 +35,8 @@ void Subscribers::step(FaultHost& host, Chooser& chooser, bool is_loading, Findi
   });
   if (is_loading) {
     for (const uint32_t machine : host.machines_in_service()) {
+      if (!is_known_to_all(host, host.machine(machine)))
+        known_since_ms_[machine] = host.machine(machine).time().true_ms();
       const ChoiceStream choices = chooser.stream(StreamKind::kSubscribers, machine);
       if (!subscribers_.contains(machine) && host.accepts_clients(machine) &&
           choices.chance(Decision::kSubscribe, 50'000))
@@ -65,10 +77,11 @@ void Subscribers::subscribe(SimNode& node, const ChoiceStream& choices, Findings
     }
   }
   socket->send(to_resp(command));
-  const Member* member = node.shards()[0].configuration()->member(node.shards()[0].node());
-  // Publishers may not know yet of a member that is joining.
-  subscribers_[machine] = {node.start_id(), std::move(socket),
-                           /*may_miss=*/!member || member->status == MemberStatus::kJoining};
+  // Publishers skip a new member until they learn of it.
+  const auto known = known_since_ms_.find(machine);
+  const bool is_new =
+      known != known_since_ms_.end() && node.time().true_ms() <= known->second + kMaxTransitMs;
+  subscribers_[machine] = {node.start_id(), std::move(socket), /*may_miss=*/is_new};
 }
 
 void Subscribers::on_end(const SimNode& node, Findings& findings) {

@@ -53,8 +53,9 @@ class Subscribers {
   void on_message(uint32_t machine, uint64_t number, Findings& findings);
 
   const bool has_failures_;
-  std::vector<Publisher> publications_ = {{}};  // by number, from 1
-  std::map<uint32_t, Subscriber> subscribers_;  // by machine
+  std::vector<Publisher> publications_ = {{}};   // by number, from 1
+  std::map<uint32_t, Subscriber> subscribers_;   // by machine
+  std::map<uint32_t, uint64_t> known_since_ms_;  // when a machine was last unknown to a member
 };
 
 }  // namespace vordb::sim
