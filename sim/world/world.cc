@@ -325,7 +325,7 @@ void World::schedule_fault(FaultKind kind, uint32_t machine, uint64_t delay_us, 
 }
 
 void World::trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us) {
-  job_queue_.record_disturbance();
+  job_queue_.record_fault();
   trace_.note(now_us_, {EventSource::Kind::kFault, 0, to_string(kind)}, text, duration_us);
   if (duration_us == kUntilHealedUs) return record_incident(text, duration_us);
   if (text != kHealedNote)

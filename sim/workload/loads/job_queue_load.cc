@@ -24,6 +24,7 @@ constexpr size_t kSortedQueue = kQueues.size() - 1;
 // Workers renew their waiters every second, so only the first limit detects a lost wake-up.
 constexpr uint64_t kMaxCalmWaitUs = 400'000;
 constexpr uint64_t kMaxQuietWaitUs = 3'000'000;
+constexpr uint64_t kMinTimeForJobUs = 200'000;
 // After the load, producers push jobs for at most this long to release the blocked workers.
 constexpr uint64_t kMaxReleaseUs = 15'000'000;
 
@@ -55,7 +56,8 @@ JobQueueLoad::JobQueueLoad(const Scenario& scenario, FaultHost& host, Chooser& c
       findings_(findings),
       now_us_(now_us),
       clients_(scenario.redis.job_workers == 0 ? 0 : kFirstWorker + scenario.redis.job_workers),
-      calm_until_us_(!clients_.empty() && begins_calm(scenario) ? UINT64_MAX : 0) {}
+      is_prompt_(!clients_.empty() && begins_calm(scenario)),
+      calm_until_us_(is_prompt_ ? UINT64_MAX : 0) {}
 
 void JobQueueLoad::start() {
   if (clients_.empty()) return;
@@ -154,7 +156,7 @@ void JobQueueLoad::connect(uint32_t index, const ChoiceStream& choices) {
   client.start_id = node.start_id();
   client.socket = node.connect(kFirstQueueClient + index, Protocol::kRedis,
                                {[this, &client](std::string_view bytes) { on_data(client, bytes); },
-                                [this, &client](bool) { disconnect(client); },
+                                [this, &client](bool) { on_end(client); },
                                 [&client](const ClientRequest&) { client.may_have_run = true; }},
                                /*has_lane=*/false);
   if (!client.socket) return;
@@ -167,6 +169,19 @@ void JobQueueLoad::disconnect(Client& client) {
   for (const size_t queue : client.pop.queues)
     oracle_.record_unknown_pop(queue, client.may_have_run ? client.pop.count : 0);
   client = {};
+}
+
+// Some workers discard an unread job when any of their connections ends.
+void JobQueueLoad::on_end(Client& client) {
+  const SimNode& node = host_.machine(client.machine);
+  if (is_prompt_ && node.is_up() && node.is_stopping() &&
+      now_us_ < client.last_job_us + kMinTimeForJobUs) {
+    findings_.record_violation(
+        Property::kRedisJobDelivery,
+        absl::StrCat("n", client.machine, " stopped ", (now_us_ - client.last_job_us) / 1000,
+                     " ms after it gave a job to a worker"));
+  }
+  disconnect(client);
 }
 
 void JobQueueLoad::send(Client& client, const std::vector<RedisCommand>& commands,
@@ -252,6 +267,7 @@ void JobQueueLoad::on_pop(Client& client, const RedisValue& reply) {
   }
   client.pop = {};
   if (!id) return;
+  client.last_job_us = now_us_;
   send(client, {{"HGET", job_data_key(*id), "data"}}, [this, id = *id](const Replies& replies) {
     if (!has_error_reply(replies))
       oracle_.record_data_read(id, replies[0].text == "1", is_ordered(job_data_key(id)));

@@ -31,6 +31,7 @@ class JobQueueLoad {
   void step(bool is_loading, bool is_quiet);
   // Records a fault or a planned change, after which a wake-up may be late.
   void record_disturbance() { calm_until_us_ = 0; }
+  void record_fault() { calm_until_us_ = 0, is_prompt_ = false; }
   void record_fallback(uint64_t key_hash) { unordered_keys_.insert(key_hash); }
   void record_key_loss(const StoredKey& key, KeyLoss loss);
   // Ends the load and its checks, because the contents of the queues have become unpredictable.
@@ -56,12 +57,14 @@ class JobQueueLoad {
     Replies replies = {};
     Continuation then = {};  // set while a pipeline is running
     Pop pop = {};
+    uint64_t last_job_us = 0;
     bool may_have_run = false;  // the node may have executed some of the pipeline
   };
 
   void act(uint32_t index, bool is_loading);
   void connect(uint32_t index, const ChoiceStream& choices);
   void disconnect(Client& client);
+  void on_end(Client& client);
   void send(Client& client, const std::vector<RedisCommand>& commands, Continuation then);
   void on_data(Client& client, std::string_view bytes);
   void produce(Client& client, size_t queue, const ChoiceStream& choices);
@@ -84,6 +87,7 @@ class JobQueueLoad {
   BucketId bucket_id_ = 0;
   std::set<uint64_t> unordered_keys_;  // by ring hash
   uint64_t steps_ = 0;
+  bool is_prompt_ = false;      // no fault or setting delays a reply
   uint64_t calm_until_us_ = 0;  // nothing may delay a wake-up before this time
   uint64_t last_loading_us_ = 0;
   uint64_t last_unquiet_us_ = 0;
