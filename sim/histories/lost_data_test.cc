@@ -69,6 +69,17 @@ TEST_CASE("D8: a bucket with one replica serves all keys during and after a join
   CHECK(total(c, &ShardStats::unready_vnodes) == 0);
 }
 
+TEST_CASE("H11: a fenced database with one replica serves all keys after the loss of a node") {
+  Sites c("aaa");
+  c.create_bucket({"redis-0", BucketType::kRedis, 0, 1, 1, 1});
+  c.stop(2);
+  c.run_for(10'000);
+  REQUIRE(c.change(0, {.kind = Kind::kRemove, .node = "n3", .accept_loss = true}) == "");
+  c.run_for(30'000);
+  for (int key = 0; key < kKeys; ++key)
+    CHECK(c.redis(0, "INCR " + std::to_string(key)) == ":1\r\n");
+}
+
 TEST_CASE("D23: the partial copies of a lost partition are merged") {
   Sites c("a");
   for (int key = 0; key < 2000; ++key)
