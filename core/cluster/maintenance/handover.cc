@@ -127,13 +127,15 @@ void Handover::advance(std::span<const ShardReport> reports, Context& ctx) {
     ctx.config_log.submit_internal(std::move(claims), ctx);
 }
 
-// The members notice a failure at different times, so each one briefly looks like a broken link.
+// The members notice a failure up to one heartbeat apart, and until then it looks like a broken
+// link.
 void Handover::replace_homes(std::span<const ShardReport> reports, Context& ctx) {
   const bool has_broken_links = !ctx.liveness.detector().peer_health().broken_links.empty();
   if (!has_broken_links || broken_links_since_us_ == 0)
     broken_links_since_us_ = has_broken_links ? ctx.now_us() : 0;
   const bool are_links_settled =
-      has_broken_links && ctx.now_us() >= broken_links_since_us_ + 2 * ctx.timeouts().heartbeat_us;
+      has_broken_links &&
+      ctx.now_us() >= broken_links_since_us_ + 3 * ctx.timeouts().heartbeat_us / 2;
   ConfigOperation operation = home_operation(ConfigOperation::Kind::kClaimHomes, {}, ctx);
   for (const ShardReport& report : reports) {
     if (report.epoch != ctx.config().epoch) continue;
