@@ -76,7 +76,6 @@ class HealthEvaluator {
     list_partitions();
     check_local_node();
     check_quorums();
-    check_homes();
     for (const MemberHealth& member : health_.members) check_member(member);
     check_outsiders();
     check_majority();
@@ -182,6 +181,7 @@ class HealthEvaluator {
            std::ranges::any_of(members, [this](NodeNumber node) { return is_available(node); })))
         check_site_quorums(site);
     }
+    check_homes();
     if (health_.problems.size() == problems) check_redundancy();
   }
 
@@ -365,7 +365,7 @@ class HealthEvaluator {
     }
     if (report.has_ms_since_unavailable() && report.ms_since_unavailable() < kRecentFailureMs) {
       warn("limits", name,
-           fmt::format("{} has returned status 503 in the last {} s.", name,
+           fmt::format("{} has failed requests as unavailable in the last {} s.", name,
                        kRecentFailureMs / 1000),
            "Resolve any other problems first. If vordb_shed_requests_total increases, the node is "
            "overloaded: reduce the load, or add members.");
