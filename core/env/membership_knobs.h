@@ -27,7 +27,7 @@ struct MembershipKnobs {
   uint64_t rebuild_exclusive_us = 30'000'000;
   uint64_t paxos_resend_us = 150'000;
   uint64_t paxos_timeout_us = 1'000'000;  // per ballot; randomized up to twice this
-  uint64_t paxos_backoff_us = 100'000;    // after a rejection; randomized up to five times this
+  uint64_t paxos_backoff_us = 100'000;    // at least, after a rejection; randomized up to 5 times
   bool operator==(const MembershipKnobs&) const = default;
 };
 

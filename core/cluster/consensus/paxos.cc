@@ -202,8 +202,11 @@ void Paxos::tick(const Inputs& inputs, PaxosEffects& effects) {
       return;
     case Phase::kBackingOff:
       if (proposal_.retry_us == 0) {
-        proposal_.retry_us = inputs.now_us + inputs.knobs.paxos_backoff_us +
-                             inputs.random % (inputs.knobs.paxos_backoff_us * 4);
+        // The rival needs two round trips, and the rejected ballot has measured about one.
+        const uint64_t backoff_us = std::max(
+            inputs.knobs.paxos_backoff_us,
+            std::min(inputs.now_us - proposal_.started_us, inputs.knobs.paxos_timeout_us / 2));
+        proposal_.retry_us = inputs.now_us + backoff_us + inputs.random % (backoff_us * 4);
       } else if (inputs.now_us >= proposal_.retry_us) {
         begin_ballot(inputs, effects);
       }
