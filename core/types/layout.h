@@ -64,10 +64,12 @@ struct Fetch {
   // Fetches the first `limit` live ordered rows, and adds to KeyState::complete_ranges.
   bool is_ordered = false;
   bool is_reverse = false;  // with `is_ordered`: the rows are counted from `end`
+  // The entry is probably adjacent to those of the other fetches, so one range read may serve all.
+  bool is_in_run = false;
 
   bool is_sample() const { return sample_slack != 0; }
   VORDB_FIELDS(Fetch, begin, end, limit, since, sample_slack, skips_removed, is_skipping,
-               is_ordered, is_reverse)
+               is_ordered, is_reverse, is_in_run)
 };
 
 // The state of a request's loads of ordered rows.

@@ -304,7 +304,41 @@ uint32_t EntryLoader::record_limit() const {
   return uint32_t(is_small ? std::min(fetch.limit, max_records) : max_records);
 }
 
+// Uncommitted entries may be durable when the read completes, and yet be missing from its result.
+ReadRequest EntryLoader::read_run() {
+  const auto name = [&](const Fetch& fetch) {
+    return entry_name(target_.bucket, target_.key, fetch.begin);
+  };
+  std::erase_if(load_.fetches, [&](const Fetch& fetch) {
+    const SharedEntry* newest = vnode.uncommitted.find(name(fetch));
+    if (newest) target_.state.set(fetch.begin, *newest);
+    return newest != nullptr;
+  });
+  load_.has_read_disk = true;
+  ReadRequest request =
+      range_read(Table::kEntries, name(load_.fetches.back()), name(load_.fetches.front()) + '\0');
+  request.limit_records = uint32_t(load_.fetches.size());
+  request.limit_bytes = load_.page_bytes;
+  return request;
+}
+
+// If the read has found mostly other entries, the remaining fetches become point reads.
+void EntryLoader::add_run(std::vector<KeyEntry>&& stored, bool is_truncated) {
+  std::vector<Fetch>& fetches = load_.fetches;
+  const size_t fetch_count = fetches.size();
+  std::vector<KeyEntry> wanted;
+  for (KeyEntry& e : stored) {
+    for (; !fetches.empty() && fetches.back().begin <= e.subkey; fetches.pop_back()) {
+      if (fetches.back().begin == e.subkey) wanted.push_back(e);
+    }
+  }
+  if (!is_truncated) fetches.clear();
+  for (Fetch& fetch : fetches) fetch.is_in_run = 4 * (fetch_count - fetches.size()) > stored.size();
+  add_sorted(target_.state.entries, std::move(wanted));
+}
+
 ReadRequest EntryLoader::next_read() {
+  if (reads_run()) return read_run();
   const Fetch& fetch = load_.fetches.back();
   const bool is_point = fetch.end.empty();
   const std::string begin = entry_name(target_.bucket, target_.key, fetch.begin);
@@ -350,7 +384,9 @@ void EntryLoader::consume(const ReadResult& result) {
       load_.bytes += record.key.size() + record.value.size();
   }
   const bool is_truncated = result.more && !load_.fetches.back().end.empty() && !entries.empty();
-  if (load_.status.ok() && load_.fetches.back().is_ordered) {
+  if (load_.status.ok() && reads_run()) {
+    add_run(std::move(entries), result.more);
+  } else if (load_.status.ok() && load_.fetches.back().is_ordered) {
     RowWindows::Window part = merge_uncommitted_rows(std::move(entries), is_truncated);
     if (reads_ahead()) turn.cache.windows().put(key_name(), part.range, part.rows);
     add_rows(std::move(part));

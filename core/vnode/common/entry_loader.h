@@ -74,6 +74,11 @@ class EntryLoader : Component {
   // the read reached the end of the range.
   void continue_range(uint64_t members, const std::string& last_subkey);
 
+  // ---- runs: one range read in place of the point reads of all fetches (Fetch::is_in_run)
+  bool reads_run() const { return load_.fetches.back().is_in_run && !is_read(); }
+  ReadRequest read_run();
+  void add_run(std::vector<KeyEntry>&& stored, bool is_truncated);
+
   // ---- ordered rows. Each call covers a part of the fetch, from the end at which it starts.
   bool try_fetch_rows_from_memory();
   // Whether the next read gets more rows than the fetch needs, to fill a window (RowWindows).

@@ -80,6 +80,26 @@ TEST_CASE("redis O3: a pop does not scan the rows that earlier pops have removed
   }
 }
 
+TEST_CASE("redis O3: a replica merges a run of list elements with one read") {
+  RedisOwners owners(/*step_entries=*/1000, /*cache_bytes=*/0);
+  MemoryDisk& disk = owners.harness.disk(2);
+  const auto replica_reads = [&](const std::string& command) {
+    disk.point_reads = disk.range_reads = 0;
+    owners.run_everywhere(1, command);
+    const uint64_t reads = disk.point_reads + disk.range_reads;
+    CHECK(describe_summary_mismatch(owners.harness.redis_entries(2, owners.bucket)) == "");
+    CHECK(live_rows(owners, 2).size() == live_rows(owners, 1).size());
+    return reads;
+  };
+  std::string push = "RPUSH k";
+  for (int i = 0; i < 200; ++i) push += i % 10 == 0 ? " x" : i % 2 == 0 ? " y" : " z";
+  owners.run_everywhere(1, push);
+  CHECK(replica_reads(push) < 10);
+  CHECK(replica_reads("LPOP k 100") < 10);
+  CHECK(replica_reads("LREM k 0 x") < 40);  // scattered: 30 point reads
+  CHECK(replica_reads("LREM k 0 y") < 20);
+}
+
 // Node 2 loses the second row of the key that `command` creates. Returns that row.
 KeyEntry create_and_lose_row(RedisOwners& owners, const char* command) {
   owners.run_everywhere(1, command);

@@ -13,6 +13,9 @@ using types::Fetch;
 using types::MemberContext;
 using types::MemberPlan;
 
+// Point reads of fewer list elements cost less than one range read.
+constexpr size_t kMinRunElements = 8;
+
 // The number of members that are neither removed, replaced nor expired, of any type.
 uint64_t live_members(const KeyView& key) {
   uint64_t count = 0;
@@ -124,11 +127,17 @@ MemberPlan plan_members(const Selection& selection, const MemberContext& context
                              std::ranges::none_of(key.summary().rows, [](const Summary::Row& row) {
                                return row.type == Type::kSortedSet;
                              });
+  // A replica merges a push or a trim of many elements by name, whereas its home has read few rows.
+  const bool is_run = selection.members.size() >= kMinRunElements && plan.fetches.empty() &&
+                      std::ranges::all_of(selection.members, [](const std::string& member) {
+                        return type_of(member) == Type::kList;
+                      });
   for (auto member = selection.members.rbegin(); member != selection.members.rend(); ++member) {
     // HINCRBY stores subtotals after a field's value, so such a field needs a range read.
     const bool may_have_subtotals =
         key.summary().field_subtotals != 0 && type_of(*member) == Type::kHash;
     plan.fetches.push_back({*member, may_have_subtotals ? member_end(*member) : ""});
+    plan.fetches.back().is_in_run = is_run;
   }
   return plan;
 }
