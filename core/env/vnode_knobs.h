@@ -22,8 +22,9 @@ struct VnodeKnobs {
   // owners have the duration of one segment to announce a dot before its record is spilled.
   uint64_t journal_segment_bytes = 8 << 20;
   uint64_t journal_segment_intervals = 3;
-  uint64_t max_journaled_bytes = 1024;  // a larger log record is written as rows at once
-  uint64_t max_strips = 256;            // entries whose causal context is compacted at once
+  uint64_t max_journaled_bytes = 1024;          // a larger log record is written as rows at once
+  uint64_t max_strips = 256;                    // entries whose causal context is compacted at once
+  uint64_t max_waiting_merge_bytes = 16 << 20;  // per vnode; a busy key drops further deltas
   // A replication message ends with the first key that exceeds one of the next three limits.
   uint64_t max_body_bytes = 1 << 20;
   uint64_t max_body_dots = 1000;

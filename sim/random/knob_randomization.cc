@@ -48,6 +48,7 @@ const std::vector<KnobSpec>& knob_specs() {
       {"max_journaled_bytes", &Knobs::max_journaled_bytes, {0, 20}},
       {"home_wait_us", &Knobs::home_wait_us, {0, 1'000'000}},
       {"max_strips", &Knobs::max_strips, {1, 10}},
+      {"max_waiting_merge_bytes", &Knobs::max_waiting_merge_bytes, {1000, 10'000}},
       {"max_body_bytes", &Knobs::max_body_bytes, {1, 2000}},
       {"max_body_dots", &Knobs::max_body_dots, {1, 7}},
       {"max_body_requested", &Knobs::max_body_requested, {1, 8}},

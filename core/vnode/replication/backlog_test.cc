@@ -223,6 +223,23 @@ TEST_CASE("I8: writes that queue behind the read of a hot key share that read") 
   CHECK(harness.counter_value(1, "k") == 100);
 }
 
+TEST_CASE("I8: the merges that wait for the read of a hot key have bounded memory") {
+  VnodeHarness harness(2, /*cache_bytes=*/0);
+  harness.quiesce();
+  const std::string value(100'000, 'v');
+  for (int i = 0; i < 300; ++i) {
+    harness.put(1, "k", value + std::to_string(i));
+    harness.run_until_idle(1);
+  }
+  harness.disk(2).async_reads = true;
+  while (!harness.packets.empty()) harness.deliver(0);
+  harness.disk(2).async_reads = false;
+  harness.run_until_idle(2);
+  CHECK(harness.vnode(1).durable_clock().count_missing(harness.vnode(2).durable_clock()) >= 100);
+  harness.quiesce();
+  CHECK(harness.value(2, "k") == value + "299");
+}
+
 TEST_CASE("I8: frequent sweeps do not rescan the idempotency keys") {
   VnodeHarness harness(1);
   for (int i = 0; i < 1000; ++i) harness.increment_idempotent(1, "k", std::to_string(i));

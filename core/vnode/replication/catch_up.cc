@@ -132,6 +132,7 @@ void CatchUp::advance() {
   if (!vnode.durable.status.is_activated ||
       !(is_urgent || turn.background_limits.catch_up_rate.allows(now_us)) ||
       turn.env.disk.free_space() == FreeSpace::kCritical ||
+      vnode.tasks.waiting_merge_bytes() > 2 * turn.env.knobs.vnode.max_waiting_merge_bytes ||
       !try_acquire_slot(session.source, deadline_us))
     return;
   state_.announcements_.cancel_ack(session.source);  // the request is itself an announcement

@@ -23,6 +23,9 @@ using crdt::ReplicaId;
 
 namespace {
 
+// The memory of a decoded entry and its place in a logged dot, apart from names and values.
+constexpr uint64_t kEntryOverheadBytes = 256;
+
 bool holds_data(crdt::EntryKind kind, const Entry& entry) {
   const bool is_member = crdt::keeps_all_dots(kind) && kind != crdt::EntryKind::kMeta;
   return std::ranges::any_of(entry.live, [&](const crdt::LiveDot& live) {
@@ -55,6 +58,14 @@ absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& p
   if (turn.configuration.is_future_bucket(update.bucket_id()))
     return absl::UnavailableError("the bucket is not known yet");
   KeyTask task = KeyTask::of(update.bucket_id(), update.key());
+  // The merges of one key run in sequence, so they can fall behind while the CPU and the disk have
+  // spare capacity. Background data is exempt, because this vnode requests it at its own pace
+  // (D18).
+  if (vnode.tasks.waiting_merge_bytes() > turn.env.knobs.vnode.max_waiting_merge_bytes &&
+      !prototype.is_background && vnode.tasks.is_latched(task)) {
+    turn.env.mark(Mark::kMergeQueueFull);
+    return absl::ResourceExhaustedError("too many merges of the key are waiting");
+  }
   turn.cache.prefetch(task.hash);
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   MergeTask merge = prototype;
@@ -72,6 +83,8 @@ absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& p
     // The remaining space is reserved for deletions, which are the only way out of a full disk.
     if (is_disk_full && holds_data(kind, *entry))
       return absl::ResourceExhaustedError("the disk is full");
+    merge.bytes += kEntryOverheadBytes + 2 * e.subkey().size();
+    for (const crdt::LiveDot& live : entry->live) merge.bytes += live.payload.value.size();
     merge.entries.push_back(KeyEntry{e.subkey(), std::move(entry)});
   }
   if (absl::Status status = decode_dots(update, &merge.dots); !status.ok()) return status;

@@ -7,10 +7,20 @@
 
 namespace vordb::vnode {
 
+namespace {
+
+uint64_t merge_bytes_of(const KeyTask& task) {
+  const auto* merge = std::get_if<MergeTask>(&task.action);
+  return merge ? merge->bytes : 0;
+}
+
+}  // namespace
+
 bool KeyLatchTable::queue_if_latched(KeyTask& task) {
   if (queues_by_key_.empty()) return false;
   const auto latch = queues_by_key_.find(key_begin(task.bucket, task.key));
   if (latch == queues_by_key_.end()) return false;
+  merge_bytes_ += merge_bytes_of(task);
   latch->second.push_back(std::move(task));
   return true;
 }
@@ -24,6 +34,7 @@ std::optional<KeyTask> KeyLatchTable::next(const std::string& key) {
   }
   KeyTask task = std::move(latch->second.front());
   latch->second.pop_front();
+  merge_bytes_ -= merge_bytes_of(task);
   return task;
 }
 

@@ -33,12 +33,15 @@ class KeyLatchTable {
   std::deque<KeyTask> resume_key_tasks();
 
   bool empty() const { return queues_by_key_.empty(); }
+  // The sum of MergeTask::bytes over the tasks that wait for a latch.
+  uint64_t merge_bytes() const { return merge_bytes_; }
 
  private:
   absl::btree_map<std::string, std::deque<KeyTask>> queues_by_key_;
   bool is_paused_ = false;
   std::deque<KeyTask> paused_tasks_;
-  VORDB_FIELDS(KeyLatchTable, queues_by_key_, is_paused_, paused_tasks_)
+  uint64_t merge_bytes_ = 0;
+  VORDB_FIELDS(KeyLatchTable, queues_by_key_, is_paused_, paused_tasks_, merge_bytes_)
 };
 
 }  // namespace vordb::vnode

@@ -97,10 +97,11 @@ struct MergeTask {
   std::vector<Origin> origins;       // coordinators to notify once the merge is durable
   uint64_t partition_version = 0;    // the sender's partition version
   uint64_t snapshot_session_id = 0;  // the receiver's snapshot session ID; 0: not snapshot data
+  uint64_t bytes = 0;                // the approximate memory of `entries` and `dots`
   bool is_background = false;        // anti-entropy or snapshot data; no client waits for it
   bool is_repair = false;            // a push or gossip, which has the dots of all its changes (D3)
   VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, partition_version,
-               snapshot_session_id, is_background, is_repair)
+               snapshot_session_id, bytes, is_background, is_repair)
 };
 
 // Garbage-collects one entry from Table::kGcQueue: deletes the entry, or purges its expired key. If

@@ -80,6 +80,8 @@ class TaskTable {
   // Whether no key task is in progress or ready to run. Paused tasks do not count.
   bool are_key_tasks_idle() const { return latches_.empty() && key_tasks_.empty(); }
   bool is_idle() const { return are_key_tasks_idle() && waits_.empty(); }
+  // The memory of the merges that wait for other tasks.
+  uint64_t waiting_merge_bytes() const { return latches_.merge_bytes(); }
   size_t size() const { return waits_.size() + key_tasks_.size(); }
 
   // Hashes operation IDs relative to next_op(), so that equivalent states have equal hashes.
