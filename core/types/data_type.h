@@ -50,7 +50,7 @@ struct LoadedKey {
   std::string_view last_subkey = {};  // with `page_end`, the last subkey that it has read
   uint64_t member_bytes = 0;          // the size of the members that were read from the disk
   bool is_too_large = false;          // the load was abandoned at the node's size limit
-  RangeLoad ranges = {};
+  RangeLoad ranges = {};              // the loaded ranges of a list or sorted set
 
   bool has_more() const { return !page_end.empty(); }
 };
@@ -144,9 +144,9 @@ struct ReadQuery {
   std::string_view page_end = {};     // for a program: LoadedKey::page_end
   bool is_too_large = false;          // LoadedKey::is_too_large
   uint64_t watch_id = 0;              // of the watch that the read has begun or joined
-  RangeLoad ranges = {};
-  // Receives Edit::missing_ranges of a read, whose response is then void. May be null if the state
-  // has all members.
+  RangeLoad ranges = {};              // LoadedKey::ranges
+  // Receives the ranges that a read needs and the state lacks. The response is then void, and the
+  // caller loads them and repeats the read. May be null if the state has all members.
   std::vector<Fetch>* missing_ranges = nullptr;
 
   static ReadQuery of(const KeyRead& read);

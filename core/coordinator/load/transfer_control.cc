@@ -21,7 +21,7 @@ void TransferControl::enqueue(OpId op, RequestState& pending, uint64_t bytes, co
   release(pending);
   pending.awaits_bytes = true;
   pending.transfer_bytes = 0;
-  // The margin lets a set grow in the meantime.
+  // The margin lets the data grow in the meantime.
   budget_.enqueue(op, bytes + bytes / 8, shard_byte_budget(turn));
 }
 

@@ -31,7 +31,8 @@ inline bool needs_home(const ClientRequest& request) {
 }
 
 // Returns the quorums that the executing owner obtains for a program or listing in `bucket` (H7).
-// A quorum of 0 means none, as for types without programs. `r` is that of the request, or 0.
+// A quorum of 0 means none, as for types without programs. `r` is that of the request, or 0 for the
+// bucket's.
 OwnerQuorums owner_quorums(const Bucket& bucket, uint32_t r);
 
 // Returns the placement of a key, where `key_hash` is its ring_hash().

@@ -45,7 +45,7 @@ std::optional<std::string> position_between(std::string_view left, std::string_v
                                             const ElementId& id) {
   const auto common = size_t(std::ranges::mismatch(left, right).in1 - left.begin());
   const size_t parent_bytes = (common / kLevelBytes + 1) * kLevelBytes;
-  if (parent_bytes > kMaxPositionBytes) return std::nullopt;
+  if (parent_bytes + kLevelBytes > kMaxPositionBytes) return std::nullopt;
   const bool is_left = left.size() < parent_bytes;
   return child_of((is_left ? right : left).substr(0, parent_bytes), is_left, id);
 }

@@ -27,12 +27,13 @@ class MultiPop {
   // Whether the reply to a plain pop means that its key is absent.
   static bool is_empty(std::string_view reply) { return is_null(reply) || reply == "*0\r\n"; }
   // Writes the reply to the command, given that to the last plain pop. `has_blocked` means that the
-  // command ran outside a transaction or script.
+  // command ran outside a transaction or script; an empty move then gets a null array, not a null.
   void write_reply(std::string_view key, std::string_view reply, bool has_blocked,
                    ReplyWriter out) const;
 
  private:
-  bool is_move() const { return command_.keys.last == 2; }
+  bool is_move() const { return command_.keys.last == 2; }  // only moves have two key arguments
+  // Parses the form of LMPOP and ZMPOP, in which the number of keys precedes the keys.
   void parse_counted(Arguments arguments);
   void parse_timeout(std::string_view text);
 
