@@ -80,6 +80,17 @@ TEST_CASE("swarm: fresh seeds of the chaos scenarios pass" * doctest::test_suite
   check_fresh_seeds(48, {"everything", "kill", "partition-delay", "combined", "permanent-faults"});
 }
 
+TEST_CASE("swarm: the Redis scenarios pass" * doctest::test_suite("long")) {
+  for (const char* scenario : {"redis", "job-queue", "fenced"})
+    check_passes("--jobs 2 --seeds 1..6", scenario);
+}
+
+TEST_CASE("swarm: the scenarios of sites, stale replicas and bucket changes pass" *
+          doctest::test_suite("long")) {
+  for (const char* scenario : {"sites-3x3", "stale-replicas", "bucket-changes"})
+    check_passes("--jobs 2 --seeds 1..4", scenario);
+}
+
 TEST_CASE("swarm: fresh seeds recover from a hot key and from overload" *
           doctest::test_suite("long")) {
   for (const char* scenario : {"hot-key", "overload", "large-values"})
