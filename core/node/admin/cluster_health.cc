@@ -422,7 +422,7 @@ class HealthEvaluator {
   void check_majority() {
     if (has_majority() || !input_.local.is_serving()) return;
     warn("members", "",
-         "Without a majority of the members, no node can be replaced, and buckets and users cannot "
+         "Without a majority of the voters, no node can be replaced, and buckets and users cannot "
          "be changed.",
          "Restore the missing members with their data. Only if their disks are lost permanently, "
          "run `vordb-cli cluster force --keep` with all survivors, after reading "

@@ -83,7 +83,7 @@ TEST_CASE("health: the keys of a fenced database have no home until a failover h
     if (f.configuration.home(placement, 0).node == 3)
       moves.push_back({placement, f.configuration.partition(placement).partition_version, 1, true});
   }
-  REQUIRE(f.problems() == "critical replicas!, warning members n3!, warning replicas");
+  REQUIRE(f.problems() == "critical replicas!, warning members n3!");
   CHECK(f.health().problems[0].message ==
         std::to_string(moves.size()) +
             " of 16 partitions have no usable home replica, so Redis commands on their keys fail "
