@@ -91,7 +91,7 @@ const Setting kTable[] = {
      .group = "Identity",
      .member = &S::initial_members,
      .description =
-         "The 1 to 9 nodes that bootstrap a new cluster, including this one, each "
+         "The 1 to 16 nodes that bootstrap a new cluster, including this one, each "
          "`node_id=host:port` with the cluster port. Must be the same on all of them and "
          "cannot be combined with `seed_nodes`. Ignored once the node has data."},
 
@@ -280,8 +280,8 @@ const Setting kTable[] = {
      .member = &S::default_ttl_seconds,
      .min = 0,
      .max = kHundredYearsSeconds,
-     .description =
-         "Default time to live (TTL) for new buckets, in seconds; 0 = keys never expire."},
+     .description = "Default time to live (TTL) for new buckets other than Redis databases, in "
+                    "seconds; 0 = keys never expire."},
     {.name = "ttl_sweep_interval_seconds",
      .group = "Expiry",
      .member = &S::ttl_sweep_interval_seconds,

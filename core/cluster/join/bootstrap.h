@@ -34,8 +34,8 @@ namespace vordb::cluster {
 inline constexpr size_t kMaxInitialMembers = 16;
 static_assert(kMaxInitialMembers <= kMaxSites, "each initial member may be in a site of its own");
 
-// Parses initial_members and sorts them by node ID. Returns InvalidArgument unless there are 1 to 9
-// members with distinct names and addresses, including this node, and seed_nodes is empty. The
+// Parses initial_members and sorts them by node ID. Returns InvalidArgument unless there are 1 to
+// 16 members with distinct names and addresses, including this node, and seed_nodes is empty. The
 // caller prefixes the error message with the name of the setting.
 absl::StatusOr<std::vector<Seed>> parse_initial_members(const NodeOptions& options);
 
