@@ -66,7 +66,21 @@ bool is_increment(const Step& step) {
   return step.command[0].find("INCR") <= 1 || step.command[0].starts_with("DECR");
 }
 
+bool is_pop(const Step& step) { return step.command[0].find("POP") == 1; }
+
+// Returns the plain pop that a blocking one has run on `key`; nullopt if it has taken nothing
+// there.
+std::optional<Step> plain_pop(const Step& blocking, const std::string& key) {
+  Step pop{{absl::AsciiStrToUpper(blocking.command[0].substr(1)), key}};
+  if (!blocking.reply) return pop;
+  const std::vector<RedisValue>& items = blocking.reply->items;
+  if (items.size() < 2 || items[0].text != key) return std::nullopt;
+  pop.reply = items.size() == 2 ? items[1] : RedisValue{'*', "", {items[1], items[2]}};
+  return pop;
+}
+
 const char* kind_of(const RedisCall& call, const Step& step) {
+  if (is_pop(step)) return "a repeated or missed pop";
   if (acquires_lock(step)) return "two holders of a lock";
   if (is_increment(step)) return "a repeated or skipped counter value";
   return is_read(call) ? "a stale read or a lost write" : "a write that missed an earlier one";
@@ -92,6 +106,7 @@ std::optional<RedisModel> revealed_state(const Step& step, RedisTime time) {
     model.execute(command, time, nullptr);
     return model;
   }
+  if (is_pop(step) && step.reply && step.reply->type == '_') return model;
   if (!step.reply || !(name == "GET" || (is_increment(step) && name[0] != 'H')))
     return std::nullopt;
   if (step.reply->type == '_') return model;
@@ -324,6 +339,12 @@ void AnomalyFinder::split_by_key(RedisCall::Step step, StepsByKey& steps) {
   const std::vector<std::string> keys(views.begin(), views.end());
   for (size_t i = 0; i < keys.size(); ++i) {
     const std::string& key = keys[i];
+    if (row->name == "blpop" || row->name == "brpop" || row->name.starts_with("bzpop")) {
+      const std::optional<RedisCall::Step> pop = anomalies::plain_pop(step, key);
+      if (pop && std::ranges::find(keys, key) == keys.begin() + ptrdiff_t(i))
+        steps[key].push_back(*pop);
+      continue;
+    }
     const auto script = row->name.starts_with("evalsha")
                             ? scripts_.find(absl::AsciiStrToLower(command[1]))
                             : scripts_.end();

@@ -513,11 +513,17 @@ std::optional<RedisCommand> to_model_command(RedisCommand command) {
   const redis::Command* const row = redis::find_command(command[0]);
   if (!row || !row->accepts(command.size())) return std::nullopt;
   absl::AsciiStrToUpper(command.data());
-  bool is_known =
-      is_any(command, {"GET",     "GETDEL",   "STRLEN", "APPEND", "INCR", "DECR",      "TYPE",
-                       "PERSIST", "TTL",      "PTTL",   "SADD",   "SREM", "SISMEMBER", "SMISMEMBER",
-                       "SCARD",   "SMEMBERS", "HGET",   "HMGET",  "HDEL", "HLEN",      "HEXISTS",
-                       "HGETALL", "HKEYS",    "HVALS",  "HSETNX"});
+  bool is_known = is_any(
+      command, {"GET",     "GETDEL",   "STRLEN", "APPEND", "INCR",  "DECR",      "TYPE",
+                "PERSIST", "TTL",      "PTTL",   "SADD",   "SREM",  "SISMEMBER", "SMISMEMBER",
+                "SCARD",   "SMEMBERS", "HGET",   "HMGET",  "HDEL",  "HLEN",      "HEXISTS",
+                "HGETALL", "HKEYS",    "HVALS",  "HSETNX", "LPUSH", "RPUSH",     "LPUSHX",
+                "RPUSHX",  "LLEN",     "ZCARD",  "ZREM",   "ZSCORE"});
+  // The model has only integer scores, and must not overflow.
+  const auto is_small = [](const std::string& word) {
+    const std::optional<int64_t> value = parse_redis_integer(word);
+    return value && *value > -(int64_t{1} << 50) && *value < int64_t{1} << 50;
+  };
   if (is_any(command, {"DEL", "UNLINK", "EXISTS"})) {
     is_known = command.size() == 2;
   } else if (is_any(command, {"SET", "GETEX"})) {
@@ -532,6 +538,13 @@ std::optional<RedisCommand> to_model_command(RedisCommand command) {
     is_known = parse_redis_integer(command.back()).value_or(INT64_MIN) != INT64_MIN;
   } else if (is_any(command, {"HSET", "HMSET"})) {
     is_known = command.size() % 2 == 0;
+  } else if (is_any(command, {"LPOP", "RPOP", "ZPOPMIN", "ZPOPMAX"})) {
+    is_known = command.size() == 2;
+  } else if (is_any(command, {"LRANGE", "LTRIM"})) {
+    is_known = is_small(command[2]) && is_small(command[3]);
+  } else if (is_any(command, {"LINDEX", "LREM", "ZADD"})) {
+    is_known = command.size() <= 4 && is_small(command[2]) &&
+               !is_any({command.back()}, {"NX", "XX", "GT", "LT", "CH", "INCR"});
   }
   return is_known ? std::optional(std::move(command)) : std::nullopt;
 }

@@ -85,10 +85,11 @@ TEST_CASE("timeline: anomalies are found during a partition, and only then") {
     const std::string release =
         R"(EVAL \"if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end\" 1 lock )";
     const auto scenario = parse_steps(absl::StrCat(
-        R"("a@n0: SET n 0", "every 20ms x@n0: INCR n", "every 20ms y@n1: INCR n", "wait 200ms", ")",
+        R"("a@n0: SET n 0", "a: RPUSH q 1 2", "a: ZADD z 1 m", "every 20ms x@n0: INCR n", "every 20ms y@n1: INCR n", "wait 200ms", ")",
         fault, R"(", "wait 6s", "a: SET lock a NX", "b@n1: )", release,
         R"(b", "b: SET lock b NX", "a: )", release,
-        R"(a", "a: MULTI", "a: SADD s 1", "a: EXEC", "b: SMEMBERS s")"));
+        R"(a", "a: MULTI", "a: SADD s 1", "a: EXEC", "b: SMEMBERS s",)",
+        R"("a: LPOP q", "b: BLPOP none q 1", "a: BZPOPMIN z 1", "b: ZPOPMIN z")"));
     REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
     std::string kinds;
     for (const Anomaly& anomaly : World(*scenario, 1).run().anomalies.anomalies)
@@ -97,8 +98,9 @@ TEST_CASE("timeline: anomalies are found during a partition, and only then") {
   };
   CHECK(kinds_with("restart n2") == "");
   const std::string kinds = kinds_with("cut n0");
-  for (const char* kind : {"n: a repeated or skipped counter value (cut n0)",
-                           "lock: two holders of a lock (cut n0)", "s: a stale read"})
+  for (const char* kind :
+       {"n: a repeated or skipped counter value (cut n0)", "lock: two holders of a lock (cut n0)",
+        "s: a stale read", "q: a repeated or missed pop", "z: a repeated or missed pop"})
     CHECK_MESSAGE(kinds.find(kind) != std::string::npos, kinds);
 }
 
