@@ -66,7 +66,14 @@ class Job
     sleep 0.1 while name == 'slow' && !File.exist?('resume')
   end
 end
-def enqueue = STDIN.read.split.each { |name| name.start_with?('later') ? Job.perform_in(2, name) : Job.perform_async(name) }
+def enqueue = STDIN.read.split.each do |name|
+  name.start_with?('later') ? Job.perform_in(2, name) : Job.perform_async(name)
+rescue Redis::ConnectionError # redis-rb does not reconnect between the replies of a pipeline
+  warn "retrying #{name}: #{$!}"
+  retry
+rescue => error
+  abort error.inspect
+end
 """
 CELERY_APPLICATION = """
 import os, sys, time, celery
