@@ -36,6 +36,10 @@ std::string unsupported_feature(std::string_view command, std::string_view error
   if (error.find("atomic on two keys") != std::string_view::npos)
     return concat({command, " on two keys"});
   if (error.starts_with("-ERR a script may access only one key")) return "scripts on several keys";
+  if (error.find("exceeds maximum allowed size: it has") != std::string_view::npos)
+    return concat({command, " with an oversized argument"});
+  if (error.starts_with("-EXECABORT the transaction on one key is too large"))
+    return "oversized transactions";
   if (error.find(kNoNotificationsReason) != std::string_view::npos) return "keyspace notifications";
   return {};
 }

@@ -123,7 +123,8 @@ class CommandTest(RedisTest):
         catching = "redis.pcall('XLEN', KEYS[1], 1) pcall(redis.call, 'CLIENT', 'PAUSE', 1) return 5"
         self.assertEqual(client.call("EVAL", catching, 1, "k"), 5)
         self.assertIn("no keyspace notifications", client.call("PSUBSCRIBE", "__keyspace@0__:*"))
-        counts = {"pfadd": 3, "geoadd": 1, "xadd": 1, "client|tracking": 1, "other": 1, "keyspace notifications": 1,
+        self.assertIn("maximum allowed size", client.call("ZADD", "z", 1, "m" * 1_000_001))
+        counts = {"zadd with an oversized argument": 1, "pfadd": 3, "geoadd": 1, "xadd": 1, "client|tracking": 1, "other": 1, "keyspace notifications": 1,
                   "scripts on several keys": 1, "xlen": 1, "client|pause": 1}
         self.assertEqual({name: node.metric("vordb_redis_unsupported_total", f'"{name}"') for name in counts}, counts)
         log = self.directory / "node1.log"
@@ -132,7 +133,7 @@ class CommandTest(RedisTest):
         self.assertRegex(node.cli("check", status=1), r"'client\|tracking'\s+by\s+127.0.0.1:\d+\s+shop")
         self.assertRegex(client.call("INFO", "commandstats"),
                          rb"(?s)cmdstat_get:calls=1,[^\r]*,rejected_calls=1,failed_calls=0.*cmdstat_client\|setname:calls=1,")
-        self.assertIn(b"errorstat_ERR:count=10\r\n", client.call("INFO"))
+        self.assertIn(b"errorstat_ERR:count=11\r\n", client.call("INFO"))
 
     def test_an_expensive_pattern_is_rejected(self):
         (node,) = self.start_cluster(1)

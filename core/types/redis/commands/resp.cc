@@ -199,8 +199,10 @@ RequestParser::Status RequestParser::parse_array(std::string_view input, size_t 
     }
     if (!number || *number < 0) return fail("invalid bulk length");
     const size_t next = offset_ + end + 2 + size_t(*number) + 2;
+    if (next > max_bytes && is_unauthenticated) return fail("unauthenticated bulk length");
+    if (*number > 512 << 20) return fail("invalid bulk length");  // as in Redis
     if (next > max_bytes)
-      return fail(is_unauthenticated ? "unauthenticated bulk length" : "invalid bulk length");
+      return fail("invalid bulk length: the command exceeds tcp_max_message_size_mb");
     if (next > input.size()) {
       expected_bytes_ = next;
       return Status::kIncomplete;
