@@ -22,7 +22,8 @@ namespace {
 constexpr size_t kErrorBytes = 128;  // replacing a smaller reply with an error would save nothing
 constexpr std::string_view kTooLargeError =
     "EXECABORT the transaction on one key is too large to be atomic, and had no effect; the limits "
-    "are 10,000 commands, 1,000 members, 10 MB, 10,000 members removed by range and, if it only "
+    "are 10,000 commands, 1,000 members, 10 MB, 10,000 members or 4 MiB removed by range and, if "
+    "it only "
     "reads, 50,000 visited members; "
     "split it, or use a pipeline without MULTI";
 
@@ -329,6 +330,23 @@ Task run_by_key(Job& job, Queue queue) {
   }
 }
 
+// Returns the number of commands up to the last removal of a range, or 0 if there is none or the
+// transaction may be draining the key: elements that arrive between its steps would then be lost.
+size_t count_through_last_trim(Queue commands) {
+  size_t count = 0;
+  bool has_read = false;
+  for (size_t i = 0; i < commands.size(); ++i) {
+    const Command& command = *commands[i].command;
+    const bool trims = command.name == "ltrim" || command.name.starts_with("zremrange");
+    if ((trims && has_read) || command.name == "del" || command.name == "unlink" ||
+        command.has(Command::kScript))
+      return 0;
+    if (trims) count = i + 1;
+    has_read |= commands[i].accesses_data() && !command.has(Command::kWrites);
+  }
+  return count;
+}
+
 // The commands on the key run as early as possible, so that no other command, such as SELECT, has
 // had an effect if they are too large. Only commands on a whole database must precede them.
 Task run_atomically(Job& job, Queue queue, const Plan& plan) {
@@ -352,8 +370,11 @@ Task run_atomically(Job& job, Queue queue, const Plan& plan) {
     return each.command->has(Command::kWrites) || each.command->has(Command::kChangesSession);
   });
   if (is_too_large(reply) && !had_effect) {
-    job.output = encode_error(kTooLargeError);
-    co_return;
+    // A key that is trimmed only by this transaction would otherwise never shrink again (B4).
+    const size_t count = count_through_last_trim(commands);
+    if (count == 0) co_return void(job.output = encode_error(kTooLargeError));
+    co_await run_in_order(job, queue.first(first + count).subspan(before.size()));
+    co_return co_await run_by_key(job, queue.subspan(first + count));
   }
   // An aborted script has undone the whole request.
   if (reply.kind == ClientReply::Kind::kError && reply.error.code == ErrorCode::kBadRequest &&

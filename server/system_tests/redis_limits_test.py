@@ -84,6 +84,14 @@ class TransactionTest(LimitTest):
         self.assertEqual(transaction(client, ["MSETNX", "k", 1], ["ECHO", "e"], ["MGET", "k", "k"], ["DEL", "k", "k"]),
                          [1, b"e", [b"1", b"1"], 1])
 
+    def test_a_transaction_can_trim_more_than_one_step_removes(self):
+        client = self.start()
+        members = [word for score in range(3000) for word in (score, f"{score:2000}")]
+        trim = ["ZREMRANGEBYSCORE", "z", "-inf", 2990]
+        self.assertEqual(client.call("ZADD", "z", *members), 3000)
+        self.assertRegex(str(transaction(client, ["ZCARD", "z"], trim))[:100], "^EXECABORT")
+        self.assertEqual(transaction(client, ["ZADD", "z", 5000, "new"], trim, ["ZCARD", "z"], ["EXPIRE", "z", 60]), [1, 2991, 10, 1])
+
     def test_other_commands_do_not_split_a_transaction_on_one_key(self):
         client = self.start()
         client.call("SADD", "s", *range(1500))
