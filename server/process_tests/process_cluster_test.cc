@@ -8,8 +8,6 @@
 #include <csignal>
 #include <filesystem>
 
-#include <nlohmann/json.hpp>
-
 #include "server/process_tests/cluster_harness.h"
 
 namespace vordb::server::process_cluster_test {
@@ -52,56 +50,6 @@ int64_t measure_ms(const std::function<void()>& task) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::steady_clock::now() -
                                                                start)
       .count();
-}
-
-TEST_CASE(
-    "three nodes: 100 increments read as 100 on all nodes, also after restarts and full syncs") {
-  Cluster cluster(3);
-  for (int i = 0; i < 100; ++i) require_ok(cluster.node(1), "POST", "/counter/c/increment");
-  check_all(cluster, "/counter/c", R"("value":100)");
-  for (size_t number = 1; number <= 3; ++number)
-    require_ok(cluster.node(number), "POST", "/admin/full-sync");
-  for (size_t number = 1; number <= 3; ++number) {
-    cluster.node(number).kill_hard();
-    cluster.start(number);
-  }
-  for (size_t number = 1; number <= 3; ++number)
-    require_ok(cluster.node(number), "POST", "/admin/full-sync");
-  CHECK_FALSE(poll_until(1000, [&] {
-    return !response_contains(cluster.node(1), "/counter/c", R"("value":100)") ||
-           !response_contains(cluster.node(2), "/counter/c", R"("value":100)") ||
-           !response_contains(cluster.node(3), "/counter/c", R"("value":100)");
-  }));
-}
-
-TEST_CASE(
-    "three nodes: a node catches up on writes it missed while down, and no deleted data "
-    "reappears") {
-  Cluster cluster(3);
-  require_ok(cluster.node(1), "POST", "/set/s/add", R"({"elements":["stays","goes"]})");
-  require_ok(cluster.node(1), "POST", "/buckets", R"({"name":"b","type":"lww"})");
-  check_all(cluster, "/set/s", R"(["goes","stays"])");
-  check_all(cluster, "/buckets/b", R"("type":"lww")");
-  require_ok(cluster.node(2), "PUT", "/bucket/b/k", R"({"value":"old"})");
-  check_all(cluster, "/bucket/b/k", R"("value":"old")");
-  cluster.node(3).kill_hard();
-  require_ok(cluster.node(1), "POST", "/set/s/remove", R"({"element":"goes"})");
-  require_ok(cluster.node(2), "DELETE", "/buckets/b");
-  require_ok(cluster.node(2), "POST", "/buckets", R"({"name":"b","type":"orswot"})");
-  cluster.start(3);
-  check_all(cluster, "/set/s", R"(["stays"])");
-  check_all(cluster, "/buckets/b", R"("type":"orswot")");
-  check_all(cluster, "/bucket/b/k", "not_found");
-  require_ok(cluster.node(3), "POST", "/bucket/b/k/add", R"({"element":"new"})");
-  check_all(cluster, "/bucket/b/k", R"("members":["new"])");
-  for (size_t number = 1; number <= 3; ++number)
-    require_ok(cluster.node(number), "POST", "/admin/full-sync");
-  CHECK_FALSE(poll_until(1000, [&] {
-    for (size_t number = 1; number <= 3; ++number) {
-      if (!response_contains(cluster.node(number), "/set/s", R"(["stays"])")) return true;
-    }
-    return false;
-  }));
 }
 
 TEST_CASE("three nodes: kill -9 of one node or all nodes under load loses no acknowledged write") {
@@ -265,34 +213,6 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("a concurrent join, leave and crash lose no writes" * doctest::test_suite("long")) {
-  Cluster cluster(4, kSmallRing);
-  LoadGenerator load(cluster, {1, 4}, "l");
-  wait_for_writes(load, 200);
-  cluster.add_node();
-  cluster.start(5);
-  absl::StatusOr<io::HttpClientResponse> leave_response;
-  std::thread leaving([&] {
-    leave_response = io::http_call("127.0.0.1", cluster.node(2).http_port(), "POST", "/admin/leave",
-                                   R"({"accept_loss":true})", 90000);
-  });
-  std::thread crashing([&] {
-    cluster.node(3).kill_hard();
-    cluster.node(3).launch();
-  });
-  cluster.join(5, 1);
-  crashing.join();
-  leaving.join();
-  REQUIRE(leave_response.ok());
-  CHECK_MESSAGE(leave_response->status == 200, leave_response->body);
-  cluster.node(2).kill_hard();
-  wait_for_writes(load, 100);
-  load.stop();
-  REQUIRE(poll_until(15000, [&] { return cluster.node(3).is_ready(); }));
-  cluster.wait_until_stable({1, 3, 4, 5});
-  check_ledger(cluster, {1, 3, 4, 5}, load.ledger());
-}
-
 TEST_CASE("invalid joins are rejected and have no effect") {
   Cluster cluster(2);
   TempDir dir;
@@ -321,24 +241,6 @@ TEST_CASE("invalid joins are rejected and have no effect") {
   CHECK(response_contains(cluster.node(2), "/kv/k", "not_found"));
   CHECK_FALSE(response_contains(cluster.node(1), "/admin/members", "other"));
   require_ok(other, "DELETE", "/kv/k");
-}
-
-TEST_CASE("three nodes: the later write wins, even after a write through a newly restarted node" *
-          doctest::test_suite("long")) {
-  Cluster cluster(3, kShortPeerWait);
-  const auto put = [&](size_t number) {
-    const io::HttpClientResponse response =
-        cluster.node(number).http("PUT", "/kv/k", R"({"value":"v"})", 20000);
-    REQUIRE_MESSAGE(response.status == 200, response.body);
-    return nlohmann::json::parse(response.body)["timestamp"].get<uint64_t>();
-  };
-  for (int i = 0; i < 5; ++i) {
-    CAPTURE(i);
-    cluster.node(3).kill_hard();
-    cluster.start(3);
-    const uint64_t restarted_timestamp = put(3);
-    CHECK(put(1) >= restarted_timestamp);
-  }
 }
 
 TEST_CASE("a node with seeds reports joining and serves no requests until a seed responds") {

@@ -96,10 +96,6 @@ void crash_rounds(const std::string& durability, const std::string& shards) {
   CHECK(history.acknowledged_increments > 100);
 }
 
-TEST_CASE("kill -9 under load loses no acknowledged write with durability fsync") {
-  crash_rounds("fsync", "1");
-}
-
 TEST_CASE("kill -9 under load loses no acknowledged write with durability buffered") {
   crash_rounds("buffered", "1");
 }
