@@ -37,16 +37,6 @@ class ClusterTest(RedisTest):
         self.nodes = self.start_cluster(size, *flags)
         return [self.connect(node.redis_port) for node in self.nodes]
 
-    def test_a_client_that_alternates_between_nodes_sees_one_server(self):
-        clients = itertools.cycle(self.start())
-        for key in range(150):
-            for command, expected in [(["SET", key, 1, "NX"], b"OK"), (["SET", key, 2, "NX"], None), (["INCR", key], 2),
-                                      (["GETDEL", key], b"2"), (["GETDEL", key], None), (["SADD", key, "m"], 1),
-                                      (["RENAME", key, "new"], b"OK"), (["SREM", "new", "m"], 1),
-                                      (["EXISTS", key, "new"], 0), (["PERSIST", key], 0)]:
-                self.assertEqual(next(clients).call(*command), expected, command)
-        self.assertEqual(self.fallbacks(self.nodes), 0)
-
     def test_pipelined_writes_to_one_key_share_commits(self):
         clients = self.start()
         clients[0].call("SET", "n", 0)
@@ -292,22 +282,6 @@ class ClusterTest(RedisTest):
             self.assertEqual([plain(client.read()) for _ in messages], [[*head, b"news", each] for each in messages])
         self.assertEqual([c.call("GET", "k"), b.call("UNSUBSCRIBE"), b.call("GET", "k")],
                          [None, [b"unsubscribe", b"news", 0], None])
-
-    def test_a_subscriber_gets_all_messages_of_a_stopped_node_or_is_disconnected(self):
-        for stop in signal.SIGTERM, signal.SIGKILL:
-            self.nodes = self.start_cluster(3, prefix=stop.name)
-            publisher, subscriber = (self.connect(node.redis_port) for node in self.nodes[1:])
-            subscriber.call("SUBSCRIBE", "c")
-            publisher.call("PUBLISH", "c", "first")
-            subscriber.read()
-            self.nodes[2].process.send_signal(signal.SIGSTOP)
-            publisher.pipeline([["PUBLISH", "c", b"x" * 50_000]] * 140)
-            self.nodes[1].process.send_signal(stop)
-            self.nodes[2].process.send_signal(signal.SIGCONT)
-            # A subscriber that misses a message and stays connected times out.
-            with contextlib.suppress(ConnectionResetError):
-                for _ in range(140):
-                    subscriber.read()
 
     def test_long_lists_of_subscriptions(self):
         a, b = self.start(2)

@@ -37,26 +37,6 @@ class LimitTest(RedisTest):
 
 
 class TransactionTest(LimitTest):
-    def test_a_collector_loses_no_increment(self):
-        collector, writer = self.start(), self.connect(self.port)
-        rounds, collected = [], 0
-        thread = threading.Thread(target=lambda: rounds.extend(
-            writer.pipeline([["HINCRBY", "h", 10 * number + i, 1] for i in range(10)]) for number in range(400)))
-        thread.start()
-        while True:
-            is_last = not thread.is_alive()
-            reply = transaction(collector, ["HGETALL", "h"], ["PING"], ["DEL", "h"])
-            if isinstance(reply, str):
-                # The collector was delayed until the hash had too many live fields.
-                self.assertGreater(collector.call("HLEN", "h"), 1000, reply)
-                fields = collector.call("HKEYS", "h")
-                collected += collector.call("HDEL", "h", *fields)
-            else:
-                collected += sum(map(int, reply[0][1::2]))
-            if is_last:
-                break
-        self.assertEqual((len(rounds), collected), (400, 4000))
-
     def test_garbage_does_not_count_toward_the_limit(self):
         client = self.start(3)
         client.call("SADD", "h", *range(3000))

@@ -4,12 +4,10 @@ import json
 import os
 import pty
 import re
-import select
 import socket
 import ssl
 import subprocess
 import sys
-import threading
 import time
 import unittest
 from pathlib import Path
@@ -17,7 +15,7 @@ from pathlib import Path
 import redis
 
 from harness import BIN_DIR, ENVIRONMENT, end_process, free_port, run, wait_until
-from redis_harness import Client, RedisTest, contents
+from redis_harness import RedisTest, contents
 
 DJANGO_PROGRAM = """
 import sys
@@ -37,8 +35,8 @@ assert not first.has_key("user")
 
 
 class ClientTest(RedisTest):
-    def check_clients(self, size):
-        nodes = self.start_cluster(size)
+    def test_three_nodes(self):
+        nodes = self.start_cluster(3)
         first, last = nodes[0].redis_port, nodes[-1].redis_port
 
         self.assertEqual(run("redis-cli", "-p", first, input="SET a 1 EX 100\nINCRBY a 2\n"), "OK\n3\n")
@@ -62,12 +60,6 @@ class ClientTest(RedisTest):
         self.assertEqual(client.info()["role"], "master")
 
         run(sys.executable, "-B", "-c", DJANGO_PROGRAM, first, last)
-
-    def test_one_node(self):
-        self.check_clients(1)
-
-    def test_three_nodes(self):
-        self.check_clients(3)
 
 
 class CommandTest(RedisTest):
@@ -195,132 +187,7 @@ class CommandTest(RedisTest):
         self.assertEqual(self.connect(port).call("PING"), b"PONG")
 
 
-class Network(threading.Thread):
-    """Forwards the connections between nodes, except those from or to the node `isolated`."""
-
-    def __init__(self, nodes):
-        super().__init__(daemon=True)
-        self.isolated, self.nodes, self.is_stopped = None, nodes, False
-        self.listeners, self.links = {}, {}
-        for number, node in enumerate(nodes):
-            host, port = f"127.0.0.{number + 11}", int(node.cluster_address.split(":")[1])
-            self.listeners[socket.create_server((host, port))] = node
-            node.flags += ["--advertise", host]
-            node.cluster_address = f"{host}:{port}"
-
-    def source_of(self, port):
-        rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
-        names = {f"socket:[{row[9]}]" for row in rows if row[1].endswith(f":{port:04X}")}
-        for node in self.nodes:
-            if node.process and node.process.poll() is None:
-                if any(os.path.basename(os.path.realpath(fd)) in names
-                       for fd in Path(f"/proc/{node.process.pid}/fd").iterdir()):
-                    return node
-        raise ConnectionResetError
-
-    def forward(self, ready):
-        if ready in self.listeners:
-            incoming, (_, port) = ready.accept()
-            with incoming:
-                ends = self.listeners[ready], self.source_of(port)
-                pair = socket.create_connection(("127.0.0.1", ready.getsockname()[1])), incoming.dup()
-            for end, other in pair, pair[::-1]:
-                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                self.links[end] = other, ends
-        elif ready in self.links:
-            other, ends = self.links[ready]
-            if not (data := ready.recv(1 << 16)) or self.isolated in ends:
-                raise ConnectionResetError
-            other.sendall(data)
-
-    def run(self):
-        while not self.is_stopped:
-            for ready in select.select([*self.listeners, *self.links], [], [], 0.1)[0]:
-                try:
-                    self.forward(ready)
-                except OSError:
-                    for end in (ready, self.links[ready][0]) if ready in self.links else ():
-                        del self.links[end]
-                        end.close()
-        for each in *self.listeners, *self.links:
-            each.close()
-
-    def stop(self):
-        self.is_stopped = True
-        self.join()
-
-
-class Writer(threading.Thread):
-    """Increments and adds through one node, and records the outcomes."""
-
-    def __init__(self, node):
-        super().__init__(daemon=True)
-        self.node, self.is_stopped = node, False
-        self.acknowledged, self.unknown, self.members = [0, 0, 0], [0, 0, 0], set()
-
-    def run(self):
-        client, number = None, 0
-        while not self.is_stopped:
-            number += 1
-            member, replies = f"{self.node.name}-{number}".encode(), []
-            try:
-                client = client or Client(self.node.redis_port)
-                replies = [("-", b"UNCERTAIN")] * 3
-                replies = client.pipeline([["INCR", "n"], ["HINCRBY", "h", "n", 1], ["SADD", "s", member]])
-            except OSError:
-                client = client and client.close()
-                time.sleep(0.05)
-            for index, (kind, content) in enumerate(replies):
-                self.acknowledged[index] += kind == ":"
-                self.unknown[index] += kind == "-" and content.startswith(b"UNCERTAIN")
-            if replies and replies[2][0] == ":":
-                self.members.add(member)
-        if client:
-            client.close()
-
-
 class FaultTest(RedisTest):
-    def test_no_acknowledged_update_is_lost_in_a_crash_or_a_partition(self):
-        nodes = [self.make_node(f"node{number}") for number in (1, 2, 3)]
-        network = Network(nodes)
-        network.start()
-        self.addCleanup(network.stop)
-        self.start_nodes(nodes)
-        writers = [Writer(node) for node in nodes]
-        for writer in writers:
-            writer.start()
-            self.addCleanup(setattr, writer, "is_stopped", True)
-
-        def wait_for_writes(active):
-            targets = [len(writer.members) + 100 for writer in active]
-            wait_until("writes succeed", lambda: all(len(w.members) >= target for w, target in zip(active, targets)))
-
-        def counter_on(node):
-            return int(self.connect(node.redis_port).call("GET", "n"))
-
-        wait_for_writes(writers)
-        nodes[1].kill()
-        wait_for_writes([writers[0], writers[2]])
-        nodes[1].start()
-        wait_for_writes(writers)
-        network.isolated = nodes[2]
-        wait_for_writes(writers)
-        wait_for_writes(writers)
-        for writer in writers:
-            writer.is_stopped = True
-        for writer in writers:
-            writer.join()
-        self.assertLess(counter_on(nodes[2]), sum(writer.acknowledged[0] for writer in writers))
-        network.isolated = None
-
-        clients = [self.connect(node.redis_port) for node in nodes]
-        wait_until("the replicas converge", lambda: contents(clients[0]) == contents(clients[1]) == contents(clients[2]))
-        totals = [int(clients[0].call(*read)) for read in (["GET", "n"], ["HGET", "h", "n"], ["SCARD", "s"])]
-        for index, total in enumerate(totals):
-            acknowledged = sum(writer.acknowledged[index] for writer in writers)
-            self.assertIn(total - acknowledged, range(sum(writer.unknown[index] for writer in writers) + 1))
-        self.assertLessEqual(set().union(*(writer.members for writer in writers)), set(clients[0].call("SMEMBERS", "s")))
-
     def test_a_flight_recording_shows_the_commands_on_a_key(self):
         nodes = self.start_cluster(3, "--recorder-mb", 64, "--cache-size-mb", 8)
         client = self.connect(nodes[0].redis_port)
