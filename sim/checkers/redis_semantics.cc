@@ -524,7 +524,7 @@ std::optional<RedisCommand> to_model_command(RedisCommand command) {
     const std::optional<int64_t> value = parse_redis_integer(word);
     return value && *value > -(int64_t{1} << 50) && *value < int64_t{1} << 50;
   };
-  if (is_any(command, {"DEL", "UNLINK", "EXISTS"})) {
+  if (is_any(command, {"DEL", "UNLINK", "EXISTS", "LPOP", "RPOP", "ZPOPMIN", "ZPOPMAX"})) {
     is_known = command.size() == 2;
   } else if (is_any(command, {"SET", "GETEX"})) {
     is_known = semantics::normalize_options(command);
@@ -538,8 +538,6 @@ std::optional<RedisCommand> to_model_command(RedisCommand command) {
     is_known = parse_redis_integer(command.back()).value_or(INT64_MIN) != INT64_MIN;
   } else if (is_any(command, {"HSET", "HMSET"})) {
     is_known = command.size() % 2 == 0;
-  } else if (is_any(command, {"LPOP", "RPOP", "ZPOPMIN", "ZPOPMAX"})) {
-    is_known = command.size() == 2;
   } else if (is_any(command, {"LRANGE", "LTRIM"})) {
     is_known = is_small(command[2]) && is_small(command[3]);
   } else if (is_any(command, {"LINDEX", "LREM", "ZADD"})) {
