@@ -300,8 +300,7 @@ void Broadcaster::check_processes(Turn& turn) {
     if (process.start_id == endpoint.start_id) continue;
     // The predecessor may have run, and published, entirely behind a partition. A node that is
     // starting has no subscribers yet.
-    if (endpoint.predecessor_id != 0 &&
-        !(process.has_ended && process.start_id == endpoint.predecessor_id) &&
+    if (endpoint.predecessor_id != 0 && !has_stream_ended(node, endpoint.predecessor_id) &&
         (process.start_id != 0 || turn.service == ServiceLevel::kNormal))
       report_failed_process(node, turn);
     process = {endpoint.start_id};
@@ -325,7 +324,7 @@ void Broadcaster::check_absences(Turn& turn) {
       // service counts. Otherwise it would report a loss for a member that was down all along.
       process.was_available |= turn.service == ServiceLevel::kNormal;
       process.absent_ticks = 0;
-    } else if (process.was_available && !process.has_ended &&
+    } else if (process.was_available && !has_stream_ended(node, process.start_id) &&
                process.absent_ticks < kMaxAbsentTicks &&
                ++process.absent_ticks == kMaxAbsentTicks) {
       report_failed_process(node, turn);
@@ -340,6 +339,16 @@ Broadcaster::InboundStream& Broadcaster::inbound_stream(const Broadcast& message
   }
   if (streams.size() == kRememberedStreams) streams.erase(streams.begin());
   return streams.emplace_back(InboundStream{message.stream});
+}
+
+// A stream can end before the handshake has identified its process.
+bool Broadcaster::has_stream_ended(NodeNumber node, uint64_t start_id) const {
+  const auto streams = inbound_.find(node);
+  if (streams == inbound_.end()) return false;
+  if (start_id == 0) return streams->second.back().has_ended;
+  return std::ranges::any_of(streams->second, [&](const InboundStream& stream) {
+    return stream.id == start_id && stream.has_ended;
+  });
 }
 
 void Broadcaster::receive(Broadcast&& message, Turn& turn) {
@@ -367,7 +376,7 @@ void Broadcaster::receive(Broadcast&& message, Turn& turn) {
     if (message.follows_loss || !message.command.empty())
       turn.env.network.deliver_broadcast(message);
   }
-  if (message.is_last) stream.has_ended = processes_[message.from].has_ended = true;
+  stream.has_ended |= message.is_last;
   if (message.wants_ack) acknowledge(message.from, stream, turn);
 }
 

@@ -32,8 +32,9 @@ namespace vordb::coordinator {
 class Broadcaster {
  public:
   Broadcaster() = default;
-  // `id` must be random. It identifies the stream, and seeds the query IDs.
-  Broadcaster(uint16_t shard, uint64_t id) : shard_(shard), stream_(id), next_query_(id) {}
+  // The process's `start_id` identifies the stream. `first_query` must be random.
+  Broadcaster(uint16_t shard, uint64_t start_id, uint64_t first_query)
+      : shard_(shard), stream_(start_id), next_query_(first_query) {}
 
   // Handles Operation::kRedisBroadcast. With `all_replicas`, the request is a query, and the
   // reply's `items` are the responses, even after a timeout. A publisher gets its reply on sending.
@@ -78,10 +79,9 @@ class Broadcaster {
     // seen as available, sends a publication or probe, or is removed from the cluster.
     bool was_available = false;
     bool was_member = false;  // at the last tick
-    bool has_ended = false;   // the end of its stream has arrived
     // Its time as unavailable or removed, in ticks so that a pause of this node does not count.
     uint32_t absent_ticks = 0;
-    VORDB_FIELDS(Process, start_id, was_available, was_member, has_ended, absent_ticks)
+    VORDB_FIELDS(Process, start_id, was_available, was_member, absent_ticks)
   };
   // The end of this node's stream. `informed` holds the members that have acknowledged it.
   struct End {
@@ -120,6 +120,8 @@ class Broadcaster {
   void start_queries(Turn& turn);
   void advance_query(uint64_t id, Turn& turn);
   InboundStream& inbound_stream(const Broadcast& message);
+  // Whether the end of a process's stream has arrived. `start_id` 0 selects the latest stream.
+  bool has_stream_ended(NodeNumber node, uint64_t start_id) const;
   void check_absences(Turn& turn);
   void acknowledge(NodeNumber node, const InboundStream& stream, Turn& turn) const;
 

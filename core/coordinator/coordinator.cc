@@ -27,11 +27,11 @@ bool needs_admission(Operation operation) {
 
 }  // namespace
 
-Coordinator::Coordinator(uint16_t shard, uint64_t first_op) {
+Coordinator::Coordinator(uint16_t shard, uint64_t first_op, uint64_t start_id) {
   shared_.shard = shard;
   shared_.requests = OpTable<RequestState>(first_op);
   shared_.responder = Responder(shard);
-  shared_.broadcaster = Broadcaster(shard, first_op);
+  shared_.broadcaster = Broadcaster(shard, start_id, first_op);
 }
 
 // ---- A request is admitted, takes its locks, and then runs. It may wait before each step.

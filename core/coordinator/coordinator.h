@@ -48,8 +48,8 @@ class Coordinator {
  public:
   Coordinator() = default;  // for decoding a checkpoint
   // `first_op` must be random, so that responses meant for an earlier process of the node do not
-  // match an operation of this process.
-  Coordinator(uint16_t shard, uint64_t first_op);
+  // match an operation of this process. `start_id` identifies the process to its peers.
+  Coordinator(uint16_t shard, uint64_t first_op, uint64_t start_id = 0);
 
   // Starts or queues a client request. The reply is delivered through Network::reply().
   void submit(ClientRequest&& request, Turn& turn);

@@ -451,7 +451,8 @@ absl::Status Shard::start(Env& env) {
   s.configuration = s.start_state.configuration;
   s.site = LocalSite::of(*s.configuration, s.start_state.node);
   s.endpoints = s.start_state.peer_processes.endpoints();
-  s.coordinator = Cow(coordinator::Coordinator(s.index, env.random.next()));
+  s.coordinator =
+      Cow(coordinator::Coordinator(s.index, env.random.next(), s.start_state.history.current.id));
   Call(s, env).update_peers();
   if (s.index == 0) {
     s.membership.emplace(cluster::Membership(s.start_state, *s.options));
