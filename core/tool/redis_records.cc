@@ -204,7 +204,7 @@ std::string check_redis_size_limits(const pb::DumpRecord& record) {
     check("a value", field.value(), redis::kMaxValueBytes);
   }
   for (const pb::DumpField& member : record.scores())
-    check("a member", member.name(), redis::kMaxMemberBytes);
+    check("a member", member.name(), redis::kMaxValueBytes);
   for (const std::string& element : record.list())
     check("an element", element, redis::kMaxValueBytes);
   return problem;

@@ -261,13 +261,20 @@ class CompatibilityTest(RedisTest):
         fill = [["RPUSH", "l", *(n % 7 if n % 5000 else f"rare{n}" for n in numbers)],
                 ["ZADD", "z", *(word for n in numbers for word in (n * 7919 % 9001, n))],
                 ["ZADD", "names", *(word for n in numbers for word in (0, f"{n:05}"))]]
+        # Jobs in a queue's retry set. The last two differ only beyond the part that is stored in the subkey.
+        jobs = ["a" * 1_000_000, "a" * 1_000_016, "b" * 3_000_000 + "x", "b" * 3_000_000 + "y"]
+        pop = "local job = redis.call('ZRANGE', KEYS[1], 0, 0)[1] redis.call('ZREM', KEYS[1], job) return job"
+        long_members = [*(["ZADD", "jobs", score, job] for score, job in enumerate(jobs)), ["ZRANK", "jobs", jobs[3]],
+                        ["ZINCRBY", "jobs", 5, jobs[2]], ["ZRANGE", "jobs", 0, -1, "WITHSCORES"], ["ZREM", "jobs", jobs[0]],
+                        ["EVAL", pop, 1, "jobs"], ["ZPOPMAX", "jobs"], ["ZRANDMEMBER", "jobs"],
+                        ["ZSCAN", "jobs", 0, "MATCH", "b*y"], ["ZLEXCOUNT", "jobs", *["[" + jobs[3]] * 2]]
         rng, theirs = random.Random(SEED), self.connect(self.redis_port)
         clients = [self.connect(node.redis_port) for node in nodes]
-        for number, command in enumerate(fill + parse(PAGED)):
+        for number, command in enumerate(fill + parse(PAGED) + long_members):
             ours, protocol = clients[number % 3], rng.choice([2, 3])
             found, expected = (client.pipeline([["HELLO", protocol], command])[1] for client in (ours, theirs))
             # assertEqual would take minutes to describe the difference.
-            self.assertTrue(found == expected, f"{command[:9]}:\nRedis: {str(expected)[:300]}\nVorDB: {str(found)[:300]}")
+            self.assertTrue(found == expected, f"{str(command)[:200]}:\nRedis: {str(expected)[:300]}\nVorDB: {str(found)[:300]}")
 
     def test_malformed_and_inline_requests(self):
         (node,) = self.start_cluster(1)

@@ -115,8 +115,8 @@ class CommandTest(RedisTest):
         catching = "redis.pcall('XLEN', KEYS[1], 1) pcall(redis.call, 'CLIENT', 'PAUSE', 1) return 5"
         self.assertEqual(client.call("EVAL", catching, 1, "k"), 5)
         self.assertIn("no keyspace notifications", client.call("PSUBSCRIBE", "__keyspace@0__:*"))
-        self.assertIn("maximum allowed size", client.call("ZADD", "z", 1, "m" * 1_000_001))
-        counts = {"zadd with an oversized argument": 1, "pfadd": 3, "geoadd": 1, "xadd": 1, "client|tracking": 1, "other": 1, "keyspace notifications": 1,
+        self.assertIn("maximum allowed size", client.call("SADD", "s", "m" * 1_000_001))
+        counts = {"sadd with an oversized argument": 1, "pfadd": 3, "geoadd": 1, "xadd": 1, "client|tracking": 1, "other": 1, "keyspace notifications": 1,
                   "scripts on several keys": 1, "xlen": 1, "client|pause": 1}
         self.assertEqual({name: node.metric("vordb_redis_unsupported_total", f'"{name}"') for name in counts}, counts)
         log = self.directory / "node1.log"

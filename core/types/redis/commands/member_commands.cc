@@ -88,6 +88,15 @@ std::optional<int64_t> parse_sample_size(KeyCall& call) {
   return std::nullopt;
 }
 
+// The result may point into `buffer`. `member` must be visible.
+std::string_view whole_name(const KeyView& key, std::string_view member, std::string& buffer) {
+  const std::string_view name = name_of(member);
+  if (!is_abbreviated(name)) return name;
+  if (const std::optional<Value> value = key.member(member))
+    buffer = expand_name(name, value->text());
+  return buffer;
+}
+
 }  // namespace
 
 // ---- several types
@@ -138,6 +147,7 @@ void scan(KeyCall& call) {
   if (!cursor) return call.out.error("ERR invalid cursor");
   if (!check_member_type(call)) return;
   std::vector<std::string_view> members;
+  std::string buffer;
   uint32_t next = 0;
   if (call.key.exists()) {
     const ScanOptions options = parse_scan_options(call.args.subspan(3), /*allows_type=*/false);
@@ -152,7 +162,7 @@ void scan(KeyCall& call) {
     call.context.scan_steps += kStepsPerMember * std::ssize(members);
     GlobMatcher glob;
     std::erase_if(members, [&](std::string_view member) {
-      return !glob.matches(options.pattern, name_of(member));
+      return !glob.matches(options.pattern, whole_name(call.key, member, buffer));
     });
     call.context.scan_steps += glob.steps();
     if (glob.is_exhausted()) return call.out.error(kExpensivePatternError);
@@ -163,7 +173,7 @@ void scan(KeyCall& call) {
   call.out.bulk(std::to_string(next));
   call.out.array(members.size() * (has_values ? 2 : 1));
   for (const std::string_view member : members) {
-    call.out.bulk(name_of(member));
+    call.out.bulk(whole_name(call.key, member, buffer));
     if (call.key.type() == Type::kHash) call.reply_value(call.key.member(member));
     if (call.key.type() == Type::kSortedSet) call.out.bulk(score_text(call.key, member));
   }
@@ -178,7 +188,10 @@ void random_members(KeyCall& call) {
   const bool repeats = *count < 0;
   const std::vector<std::string_view> members =
       repeats ? call.key.members() : pick_members(call, uint64_t(*count));
-  if (!has_count) return members.empty() ? call.out.null() : call.out.bulk(name_of(members[0]));
+  std::string buffer;
+  if (!has_count)
+    return members.empty() ? call.out.null()
+                           : call.out.bulk(whole_name(call.key, members[0], buffer));
   const uint64_t total = repeats && !members.empty() ? uint64_t(-*count) : members.size();
   // With repetition, the size of the key does not bound the work, so a read has its own limit. A
   // mutation is charged to the shard's ExpansionBudget instead.
@@ -189,7 +202,7 @@ void random_members(KeyCall& call) {
   for (uint64_t i = 0; i < total && call.out.bytes() <= kMaxKeyReplyBytes; ++i) {
     const std::string_view member = members[repeats ? call.random_below(members.size()) : i];
     if (has_values && call.out.is_resp3()) call.out.array(2);
-    call.out.bulk(name_of(member));
+    call.out.bulk(whole_name(call.key, member, buffer));
     if (!has_values) continue;
     call.key.type() == Type::kHash ? call.reply_value(call.key.member(member))
                                    : call.out.floating(score_text(call.key, member));

@@ -143,7 +143,8 @@ std::string size_error(const Command& command, Arguments arguments) {
   if (command.name == "script|load") check("script", arguments[2], kMaxScriptBytes - 16);
   for (const std::string_view key : keys_of(command, arguments)) check("key", key, kMaxKeyBytes);
   for_each_named_member(command, arguments, [&](std::string_view name) {
-    check("member or field name", name, kMaxMemberBytes);
+    if (command.member_type() != Type::kSortedSet)
+      check("member or field name", name, kMaxMemberBytes);
   });
   for (const std::string_view argument : arguments) check("string", argument, kMaxValueBytes);
   return error;

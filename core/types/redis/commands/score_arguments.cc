@@ -20,8 +20,8 @@ std::optional<std::string> parse_score_bound(std::string_view text, bool is_uppe
 std::optional<std::string> parse_name_bound(std::string_view text, Score score, bool is_upper) {
   if (text == "-" || text == "+") return std::string(text == "+" ? kSortKeysEnd : "");
   if (!text.starts_with('(') && !text.starts_with('[')) return std::nullopt;
-  // No name is longer, so the rest of the bound has no effect.
-  std::string bound = encode_score(score).append(text.substr(1, kMaxMemberBytes + 1));
+  std::string bound = encode_score(score);
+  append_name(bound, text.substr(1));
   if (text.starts_with('(') != is_upper) bound.push_back('\0');
   return bound;
 }

@@ -284,8 +284,7 @@ void KeyWriter::replace_element(const KeyEntry& row, std::string_view value) {
 void KeyWriter::remove_row(const KeyEntry& row) {
   Entry removal = make_superseding_entry(row.entry.get());
   if (type_of(row.subkey) == Type::kList) return editor_.put(row.subkey, std::move(removal));
-  editor_.put_indexed(member_subkey(Type::kSortedSet, indexed_name(row.subkey)), row.entry,
-                      std::move(removal));
+  editor_.put_indexed(indexed_member(row.subkey), row.entry, std::move(removal));
 }
 
 void KeyWriter::remove_member(std::string_view member) {

@@ -125,7 +125,8 @@ class KeyWriter {
     may_purge_ = may_purge;
   }
   bool needs_purge() const { return needs_purge_; }
-  // `member` is a member_subkey(). `value` is empty in a set, and the score in a sorted set.
+  // `member` is a member_subkey(). `value` is empty in a set, and as in kScoreBytes in a sorted
+  // set.
   void set_member(const KeyView& key, std::string_view member, std::string_view value);
   void remove_member(std::string_view member);
   // Adds a list element. No element may ever have had this sort key.

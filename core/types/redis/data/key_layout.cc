@@ -38,6 +38,15 @@ size_t tag_index(Type type) {
 
 uint64_t name_hash(std::string_view name) { return XXH3_64bits(name.data(), name.size()); }
 
+// `name` is already abbreviated.
+std::string make_member_subkey(Type type, std::string_view name) {
+  std::string subkey = position_begin(type, uint32_t(name_hash(name) >> 32));
+  subkey.reserve(crdt::kMemberPrefixBytes + name.size());
+  append_big_endian(subkey, uint32_t(name.size()));
+  subkey.append(name);
+  return subkey;
+}
+
 }  // namespace
 
 const char* to_string(Type type) {
@@ -78,12 +87,24 @@ Type type_of(std::string_view subkey) {
 std::string_view members_begin(Type type) { return kTags.substr(tag_index(type), 1); }
 std::string_view members_end(Type type) { return kTags.substr(tag_index(type) + 1, 1); }
 
+void append_name(std::string& out, std::string_view name) {
+  out.append(name.substr(0, kMaxMemberBytes));
+  if (tail_of(name).empty()) return;
+  const XXH128_hash_t hash = XXH3_128bits(name.data(), name.size());
+  append_big_endian(out, uint64_t{hash.high64});
+  append_big_endian(out, uint64_t{hash.low64});
+}
+
+std::string expand_name(std::string_view abbreviated, std::string_view value) {
+  return std::string(abbreviated.substr(0, kMaxMemberBytes))
+      .append(value.substr(std::min(value.size(), kScoreBytes)));
+}
+
 std::string member_subkey(Type type, std::string_view name) {
-  std::string subkey = position_begin(type, uint32_t(name_hash(name) >> 32));
-  subkey.reserve(crdt::kMemberPrefixBytes + name.size());
-  append_big_endian(subkey, uint32_t(name.size()));
-  subkey.append(name);
-  return subkey;
+  if (tail_of(name).empty()) return make_member_subkey(type, name);
+  std::string abbreviated;
+  append_name(abbreviated, name);
+  return make_member_subkey(type, abbreviated);
 }
 
 std::string_view name_of(std::string_view subkey) {
@@ -122,9 +143,14 @@ std::string row_prefix(Type type, Hlc instance) {
 }
 
 std::string index_subkey(std::string_view member, const crdt::Payload& write) {
-  std::string subkey = row_prefix(Type::kSortedSet, write.instance) + write.value;
+  std::string subkey = row_prefix(Type::kSortedSet, write.instance);
+  subkey.append(write.value, 0, kScoreBytes);
   subkey.resize(crdt::kOrderedPrefixBytes + kScoreBytes);  // in case a peer's entry is malformed
   return subkey.append(name_of(member));
+}
+
+std::string indexed_member(std::string_view row) {
+  return make_member_subkey(Type::kSortedSet, indexed_name(row));
 }
 
 std::string position_begin(Type type, uint32_t position) {

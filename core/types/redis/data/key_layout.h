@@ -30,8 +30,8 @@
 namespace vordb::redis {
 
 inline constexpr size_t kMaxKeyBytes = 65'000;
-inline constexpr size_t kMaxMemberBytes = 1'000'000;  // the names of members, but not list elements
-inline constexpr size_t kMaxValueBytes = 8'000'000;
+inline constexpr size_t kMaxMemberBytes = 1'000'000;  // a set's member, or a hash field's name
+inline constexpr size_t kMaxValueBytes = 8'000'000;   // also a member of a list or sorted set
 // A hash of up to this many fields is listed in insertion order (R10 in docs/internals/redis.md).
 inline constexpr size_t kMaxOrderedFields = 128;
 
@@ -74,11 +74,22 @@ Type type_of(std::string_view subkey);
 std::string_view members_begin(Type type);
 std::string_view members_end(Type type);
 
+// A name of more than kMaxMemberBytes, which only a sorted set can have, is *abbreviated* in
+// subkeys and sort keys: a 128-bit hash of the name replaces its *tail*, the bytes beyond that
+// limit. This appends `name` in that form.
+void append_name(std::string& out, std::string_view name);
+inline std::string_view tail_of(std::string_view name) {
+  return name.substr(std::min(name.size(), kMaxMemberBytes));
+}
+inline bool is_abbreviated(std::string_view name) { return name.size() > kMaxMemberBytes; }
+// Returns the whole name of a sorted set's member from its abbreviation and its value.
+std::string expand_name(std::string_view abbreviated, std::string_view value);
+
 // Returns the subkey of a member of a set or sorted set, or of a hash field's value.
 std::string member_subkey(Type type, std::string_view name);
 // Returns the member_subkey() of the member that an entry, such as a subtotal, belongs to.
 using types::member_of;
-// Returns the name of the member that an entry belongs to.
+// Returns the name, possibly abbreviated, of the member that an entry belongs to.
 std::string_view name_of(std::string_view subkey);
 // Returns the exclusive upper bound of the subkeys of one member, including its subtotals.
 std::string member_end(std::string_view member);
@@ -100,13 +111,14 @@ inline std::string_view sort_key_of(std::string_view row) {
 }
 // An upper bound of all sort keys.
 inline constexpr std::string_view kSortKeysEnd = "\xff\xff";
-// The value of a sorted set's member is its score, in this many bytes that sort in numeric order.
-// Its sort key is the score, followed by its name.
+// The value of a sorted set's member is its score, in this many bytes that sort in numeric order,
+// and the tail of its name. Its sort key is the score, followed by its name.
 inline constexpr size_t kScoreBytes = 8;
 // Returns the subkey of the row that indexes one write of a sorted set's member. The row's entry is
 // a copy of the member's.
 std::string index_subkey(std::string_view member, const crdt::Payload& write);
-// Returns the name of the member that a row of the score index belongs to.
+// Return the subkey and the possibly abbreviated name of the member that such a row belongs to.
+std::string indexed_member(std::string_view row);
 inline std::string_view indexed_name(std::string_view row) {
   return row.substr(std::min(row.size(), crdt::kOrderedPrefixBytes + kScoreBytes));
 }

@@ -50,7 +50,7 @@ bool RowCursor::is_visible(const Source& source, const KeyEntry& row) const {
   if (row.entry->live.size() < 2 || key_.type() == Type::kList) return !row.entry->live.empty();
   const crdt::Payload* write = key_.latest_write(Type::kSortedSet, *row.entry);
   return write && write->instance == source.instance &&
-         sort_key_of(row.subkey).starts_with(write->value);
+         sort_key_of(row.subkey).starts_with(std::string_view(write->value).substr(0, kScoreBytes));
 }
 
 bool RowCursor::try_advance(Source& source) const {

@@ -52,7 +52,9 @@ void reply_rows(KeyCall& call, const std::vector<const KeyEntry*>& rows, bool wi
   call.out.array(rows.size() * (with_scores && !nests_pairs ? 2 : 1));
   for (const KeyEntry* row : rows) {
     if (nests_pairs) call.out.array(2);
-    call.out.bulk(indexed_name(row->subkey));
+    const std::string_view name = indexed_name(row->subkey);
+    is_abbreviated(name) ? call.out.bulk(expand_name(name, row->entry->live.back().payload.value))
+                         : call.out.bulk(name);
     if (with_scores) reply_score(call, decode_score(sort_key_of(row->subkey)));
   }
 }
@@ -151,7 +153,8 @@ void zadd(KeyCall& call) {
     if (score && old && options.increments) score = add_scores(*old, *score);
     if (!score) return call.out.error("ERR resulting score is not a number (NaN)");
     if (old && ((options.gt && score <= old) || (options.lt && score >= old))) continue;
-    call.writer->set_member(call.key, member_subkey(kType, call.args[i + 1]), encode_score(*score));
+    call.writer->set_member(call.key, member_subkey(kType, call.args[i + 1]),
+                            encode_score(*score).append(tail_of(call.args[i + 1])));
     counted += !old || (options.counts_changes && score != old) ? 1 : 0;
     written = score;
   }
@@ -173,7 +176,8 @@ void zrank(KeyCall& call) {
   if (!score) return call.out.null();
   RangeContext& ranges = *call.context.ranges;
   const Route rest = ranges.resumed.value_or(Route{});
-  const std::string sort_key = encode_score(*score).append(call.args[2]);
+  std::string sort_key = encode_score(*score);
+  append_name(sort_key, call.args[2]);
   Walk up(call, {.range = {rest.range.begin, sort_key}}, Walk::Kind::kSearch);
   Walk down(call, {.range = {sort_key + '\0', rest.range.end}, .is_reverse = true},
             Walk::Kind::kSearch);

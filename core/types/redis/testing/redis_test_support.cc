@@ -30,7 +30,8 @@ std::string describe_index_mismatch(const KeyState& state) {
     for (const crdt::LiveDot& live : e.entry->live) {
       std::string row(1, crdt::kScoreIndexTag);
       append_big_endian(row, live.payload.instance.word);
-      implied[row + live.payload.value + e.subkey.substr(crdt::kMemberPrefixBytes)] = e.entry.get();
+      implied[row + live.payload.value.substr(0, 8) + e.subkey.substr(crdt::kMemberPrefixBytes)] =
+          e.entry.get();
     }
   }
   if (implied.empty()) return "";
