@@ -228,14 +228,16 @@ bool Sweeper::may_purge(Hlc due_time, Hlc now) const {
 bool Sweeper::may_purge_early(const KeyTask& task) const {
   const Hlc due_time = std::get<SweepTask>(task.action).due_time;
   const std::vector<const crdt::LiveDot*> data = data_of(task.load.state);
-  size_t bytes = task.load.entries.bytes;
+  // The log record of a purge repeats the names, so only values are freed.
+  size_t bytes = 0, name_bytes = task.key.size();
+  for (const KeyEntry& e : task.load.state.entries) name_bytes += e.subkey.size();
   Hlc created{Hlc::kMaxWord};
   for (const crdt::LiveDot* live : data) {
     bytes += live->payload.value.size();
     const bool is_string = live->payload.instance == Hlc{};
     created = std::min(created, is_string ? live->payload.hlc : live->payload.instance);
   }
-  if (bytes < kMinDiscardedBytes) return false;
+  if (bytes < kMinDiscardedBytes + name_bytes) return false;
   const std::vector<NodeNumber>& owners = vnode.roles.all_owners;
   const auto own_position = std::ranges::find(owners, vnode.self.node);
   bool is_lacked = false;
