@@ -146,8 +146,9 @@ void append_disk_families(const DiskBacklog& disk, const StoreStats& store,
   append("vordb_disk_free_bytes", "Free space on the data_dir volume.", kGauge,
          double(store.free_bytes));
   append("vordb_disk_reserve_bytes",
-         "Free space below which writes that add data are rejected (min_free_mb).", kGauge,
-         double(store.reserve_bytes));
+         "Free space below which writes that add data are rejected: min_free_mb plus twice the "
+         "size of the replication log.",
+         kGauge, double(store.reserve_bytes));
   append("vordb_store_write_stall_seconds_total",
          "Time during which RocksDB delayed or stopped writes, in seconds.", kCounter,
          double(store.write_stall_us) / 1e6);

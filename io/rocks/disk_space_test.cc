@@ -9,6 +9,7 @@
 #include <set>
 #include <thread>
 
+#include "core/storage/record_keys.h"
 #include "io/rocks/rocks_disk.h"
 #include "io/rocks/space_reclaimer.h"
 #include "io/testing/files.h"
@@ -344,4 +345,36 @@ TEST_CASE("disk space: a corrupt blob that is to be moved is reported, and write
 }
 
 }  // namespace
+TEST_CASE("disk space: the reserve grows with the dot log, also after a restart") {
+  size_t value_bytes = kSmall;
+  SUBCASE("in tables") {}
+  SUBCASE("in blob files") { value_bytes = kLarge; }
+  Device device;
+  const auto row = [](vnode::Table table, size_t i) {
+    return vnode::record_key({3, 0}, table, key_of(int(i)));
+  };
+  const auto commit_and_flush = [&](Batch batch) {
+    device.commit(std::move(batch));
+    REQUIRE(device.store->db().Flush({}, device.store->family(kFamily)).ok());
+  };
+  Batch rows, tombstones;
+  std::mt19937 random;
+  for (size_t i = 0; i < 5 * kMb / value_bytes; ++i) {
+    std::string value(value_bytes, 0);
+    for (char& byte : value) byte = char(random());
+    rows.put(kFamily, row(vnode::Table::kDots, i), value);
+    rows.put(kFamily, row(vnode::Table::kEntries, i), value);
+    tombstones.erase(kFamily, row(vnode::Table::kDots, i));
+  }
+  const uint64_t min_free = device.store->stats().reserve_bytes;
+  commit_and_flush(std::move(rows));
+  device.reopen();
+  CHECK((device.store->stats().reserve_bytes - min_free) / kMb == 10);
+  device.capacity = device.used() + min_free + 5 * kMb;
+  CHECK(device.store->free_space() == FreeSpace::kLow);
+  commit_and_flush(std::move(tombstones));
+  device.reopen();
+  CHECK(device.store->stats().reserve_bytes == min_free);
+}
+
 }  // namespace vordb::io::disk_space_test

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "io/rocks/family_usage.h"
+#include "io/rocks/log_size_monitor.h"
 #include "io/rocks/read_failures.h"
 #include "rocksdb/cache.h"
 #include "rocksdb/db.h"
@@ -142,7 +143,8 @@ rocksdb::ColumnFamilyOptions family_options(const RocksStoreOptions& options) {
   // A compaction needs free space for its output, which should fit into the reserve.
   family.max_compaction_bytes =
       std::max(8 * family.target_file_size_base, options.min_free_mb * kMiB / 2);
-  family.table_properties_collector_factories = {new_deleted_range_collector()};
+  family.table_properties_collector_factories = {new_deleted_range_collector(),
+                                                 new_log_size_collector()};
   // The first levels are rewritten soon, so compressing them is not worth the CPU time.
   const auto lz4 = rocksdb::kLZ4Compression;
   const auto none = rocksdb::kNoCompression;

@@ -11,11 +11,13 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
+#include "core/storage/free_space.h"
 #include "io/net/steady_time.h"
 #include "io/rocks/compaction_monitor.h"
 #include "io/rocks/corruption_listener.h"
 #include "io/rocks/data_dir.h"
 #include "io/rocks/group_commit.h"
+#include "io/rocks/log_size_monitor.h"
 #include "io/rocks/read_pool.h"
 #include "io/rocks/rocks_family_set.h"
 #include "io/rocks/rocks_log_check.h"
@@ -97,7 +99,11 @@ absl::StatusOr<std::unique_ptr<RocksStore>> RocksStore::open(const RocksStoreOpt
   if (absl::Status status = store->create_missing_families(); !status.ok()) return status;
   store->reclaimer_ = std::make_unique<SpaceReclaimer>(
       *store->db_, *store->families_, *store->space_guard_,
-      SpaceReclaimer::Options{options.reclaim_interval_ms, options.min_free_mb << 20});
+      SpaceReclaimer::Options{
+          options.reclaim_interval_ms,
+          [log_size = store->log_size_, min_free_bytes = options.min_free_mb << 20] {
+            return client_reserve_bytes(min_free_bytes, log_size->bytes());
+          }});
   store->read_pool_ = std::make_unique<ReadPool>(read_thread_count(options));
   store->log_mark_writer_ = std::make_unique<LogMarkWriter>(
       *store->db_, store->watchdog_, options.directory, options.buffered, options.log);
@@ -121,7 +127,8 @@ RocksStore::RocksStore(RocksStoreOptions options, FatalErrorHandler on_fatal_err
           options_.directory, (options_.min_free_mb << 20) / 4)),
       env_(rocksdb::NewCompositeEnv(space_guard_)),
       monitor_(std::make_shared<CompactionMonitor>()),
-      sync_monitor_(std::make_shared<SyncMonitor>()) {}
+      sync_monitor_(std::make_shared<SyncMonitor>()),
+      log_size_(std::make_shared<LogSizeMonitor>()) {}
 
 RocksStore::~RocksStore() {
   const DiskWatchdog::Operation closing = watchdog_.track(DiskWatchdog::Kind::kOpenOrClose);
@@ -149,7 +156,7 @@ StoreStats RocksStore::stats() const {
           monitor_->debt_bytes(),
           space_guard_->aborted_compactions(),
           available_bytes(options_.directory).value_or(0),
-          options_.min_free_mb << 20,
+          client_reserve_bytes(options_.min_free_mb << 20, log_size_->bytes()),
           sync_monitor_->durations()};
 }
 
@@ -227,12 +234,14 @@ absl::Status RocksStore::open_families(const std::vector<std::string>& names) {
                         space_guard_->new_listener(database.write_buffer_manager),
                         monitor_,
                         sync_monitor_,
+                        log_size_,
                         std::make_shared<WalFailureListener>(has_committed_, on_fatal_error_)};
   const rocksdb::Status opened =
       rocksdb::DB::Open(database, options_.directory, descriptors, &handles, &db);
   if (!opened.ok()) return open_error(opened);
   db_ = take_database(db);
   monitor_->update_debt(*db_);
+  log_size_->add_existing_tables(*db_, handles);
   families_ =
       std::make_unique<RocksFamilySet>(*db_, handles, options_.column_families, family, listener);
   if (!families_->has_unknown_family()) return absl::OkStatus();
@@ -320,11 +329,8 @@ FreeSpace RocksStore::free_space() {
   space_checked_us_.store(now_us, std::memory_order_relaxed);
   bytes_since_space_check_.store(0, std::memory_order_relaxed);
   // If the free space is unknown, the file system is treated as full.
-  const std::optional<uint64_t> free = available_bytes(options_.directory);
-  const FreeSpace space = free >= reserve           ? FreeSpace::kEnough
-                          : free >= reserve / 4 * 3 ? FreeSpace::kLow
-                          : free >= reserve / 2     ? FreeSpace::kVeryLow
-                                                    : FreeSpace::kCritical;
+  const FreeSpace space = classify_free_space(available_bytes(options_.directory).value_or(0),
+                                              reserve, log_size_->bytes());
   free_space_.store(space, std::memory_order_relaxed);
   return space;
 }

@@ -33,6 +33,7 @@ class Status;
 namespace vordb::io {
 
 class CompactionMonitor;
+class LogSizeMonitor;
 class GroupCommit;
 class LogMarkWriter;
 class ReadPool;
@@ -95,7 +96,7 @@ class RocksStore {
   uint16_t column_families() const;
   // Whether a compaction has found corruption in a data family.
   bool has_corruption();
-  // Compares the file system's free space with min_free_mb. The result is cached for 100 ms, or
+  // Classifies the file system's free space (D27). The result is cached for 100 ms, or
   // until a sixteenth of min_free_mb has been committed. Thread-safe.
   FreeSpace free_space();
   // Counts committed bytes towards the next free space check.
@@ -135,6 +136,7 @@ class RocksStore {
   const std::unique_ptr<rocksdb::Env> env_;  // uses space_guard_ as its file system
   const std::shared_ptr<CompactionMonitor> monitor_;
   const std::shared_ptr<SyncMonitor> sync_monitor_;
+  const std::shared_ptr<LogSizeMonitor> log_size_;
   std::unique_ptr<rocksdb::DB> db_;
   std::unique_ptr<RocksFamilySet> families_;
   std::atomic<uint64_t> space_checked_us_{0};

@@ -58,7 +58,11 @@ double blob_age_cutoff(const FamilyUsage& usage, uint64_t free_bytes) {
 
 SpaceReclaimer::SpaceReclaimer(rocksdb::DB& db, RocksFamilySet& families, const SpaceGuard& guard,
                                Options options)
-    : db_(db), families_(families), guard_(guard), options_(options), states_(families.size()) {
+    : db_(db),
+      families_(families),
+      guard_(guard),
+      options_(std::move(options)),
+      states_(families.size()) {
   if (options_.interval_ms == 0) return;
   thread_ = std::thread([this] { run(); });
   pthread_setname_np(thread_.native_handle(), "reclaim");
@@ -187,7 +191,7 @@ bool SpaceReclaimer::poll_due(Family family, uint64_t now_us) {
   const bool changed = std::exchange(state.version, version) != version;
   if (changed) state.last_change_us = now_us;
   // Garbage that was not worth a compaction may be worth it when space has become low.
-  if (changed || state.has_range_deletion || guard_.free_bytes() < options_.min_free_bytes)
+  if (changed || state.has_range_deletion || guard_.free_bytes() < options_.reserve_bytes())
     state.next_check_us = std::min(state.next_check_us, now_us + kBusyIntervals * interval_us);
   if (state.skipped_tombstones >= state.skip_limit) return true;
   return state.next_check_us != UINT64_MAX &&
@@ -199,7 +203,7 @@ SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only,
   FamilyState& state = states_[family];
   rocksdb::ColumnFamilyHandle* const handle = families_.at(family);
   const uint64_t free_bytes = guard_.free_bytes();
-  const bool low_space = free_bytes < options_.min_free_bytes;
+  const bool low_space = free_bytes < options_.reserve_bytes();
   // Waiting for a stall to pass could take indefinitely while compactions lack space.
   rocksdb::FlushOptions flush;
   flush.allow_write_stall = low_space;

@@ -11,6 +11,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <mutex>
 #include <thread>
 #include <vector>
@@ -32,7 +33,7 @@ class SpaceReclaimer {
   struct Options {
     uint64_t interval_ms = 0;  // 0: no thread is started; the owner calls run_round()
     // With less free disk space than this, a smaller proportion of garbage triggers a compaction.
-    uint64_t min_free_bytes = 0;
+    std::function<uint64_t()> reserve_bytes;
   };
 
   // `db`, `families` and `guard` must outlive the reclaimer.

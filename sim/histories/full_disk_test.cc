@@ -1,8 +1,11 @@
-// Expired values while an owner is away, and the recovery from disks that they have filled (D26).
+// Expired values while an owner is away, and the recovery from disks that they have filled (D26 and
+// D27).
 #include <doctest/doctest.h>
 
 #include <string>
 
+#include "core/storage/free_space.h"
+#include "core/storage/record_keys.h"
 #include "sim/histories/sites_harness_test.h"
 
 namespace vordb::sim::full_disk_test {
@@ -15,31 +18,36 @@ constexpr size_t kValueBytes = 20'000;
 constexpr size_t kCapacity = 160 * kValueBytes;
 constexpr size_t kReserve = 64 * kValueBytes;
 
-// Two sites of one node each, which are cut off from each other.
+// Sites of one node each, which are cut off from each other.
 struct CutSites : Sites {
-  CutSites() : Sites("ab") {
+  explicit CutSites(const std::string& names = "ab") : Sites(names) {
     create_database();
     create_bucket({"ttl", BucketType::kLww, 3600, 3, 1, 1});
   }
   void set_link(bool is_open) {
     cut_wan();
     if (is_open) link_filter = nullptr;
-    for (const size_t node : {0, 1}) report_link(node, 1 - node, is_open);
+    for (size_t node = 0; node < sites.size(); ++node) {
+      for (size_t peer = 0; peer < sites.size(); ++peer) {
+        if (peer != node) report_link(node, peer, is_open);
+      }
+    }
   }
-  size_t used_bytes(size_t node) {
+  size_t used_bytes(size_t node, bool log_only = false) {
     size_t bytes = 0;
-    for (const auto& [key, value] : disk(node).records()) bytes += key.second.size() + value.size();
+    for (const auto& [key, value] : disk(node).records()) {
+      const bool is_log = key.first != kMetaFamily &&
+                          key.second[vnode::kTablePrefixBytes - 1] == char(vnode::Table::kDots);
+      if (is_log || !log_only) bytes += key.second.size() + value.size();
+    }
     return bytes;
   }
-  // Like run_for(), on disks of kCapacity bytes.
-  void run_with_capacity(uint64_t ms) {
+  // Like run_for(), on disks of `capacity` bytes.
+  void run_with_capacity(uint64_t ms, size_t capacity = kCapacity) {
     for (uint64_t passed = 0; passed < ms; passed += kTickMs) {
-      for (const size_t node : {0, 1}) {
-        const size_t used = used_bytes(node);
-        disk(node).space = used + kReserve <= kCapacity           ? FreeSpace::kEnough
-                           : used + kReserve / 4 * 3 <= kCapacity ? FreeSpace::kLow
-                           : used + kReserve / 2 <= kCapacity     ? FreeSpace::kVeryLow
-                                                                  : FreeSpace::kCritical;
+      for (size_t node = 0; node < sites.size(); ++node) {
+        disk(node).space = classify_free_space(capacity - std::min(capacity, used_bytes(node)),
+                                               kReserve, used_bytes(node, /*log_only=*/true));
       }
       run_for(kTickMs);
     }
@@ -110,6 +118,26 @@ TEST_CASE_FIXTURE(CutSites, "D26: replication leaves disk space for deletions") 
   }
   run_for(10'000);
   CHECK(used_bytes(0) < kValueBytes);
+}
+
+TEST_CASE("D27: sites recover after they have filled their disks with expiring members") {
+  constexpr size_t kLargeCapacity = 8 * kReserve;
+  CutSites sites("abc");
+  sites.set_link(false);
+  sites.run_for(1'000);
+  for (size_t i = 0, accepted = 1; accepted != 0; ++i) {
+    accepted = 0;
+    for (const size_t node : {0, 1, 2}) {
+      const std::string key = std::to_string(3 * i + node);
+      if (sites.redis(node, "SADD " + key + " " + std::string(kValueBytes, 'm')) == ":1\r\n")
+        accepted += size_t{sites.redis(node, "EXPIRE " + key + " 1") == ":1\r\n"};
+    }
+    sites.run_with_capacity(kTickMs, kLargeCapacity);
+  }
+  CHECK(sites.used_bytes(0) > 3 * kReserve);
+  sites.set_link(true);
+  sites.run_with_capacity(90'000, kLargeCapacity);
+  for (const size_t node : {0, 1, 2}) CHECK(sites.used_bytes(node) < 5 * kValueBytes);
 }
 
 }  // namespace vordb::sim::full_disk_test

@@ -228,7 +228,7 @@ std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation, 
       space == FreeSpace::kEnough ? nullptr : turn.configuration.bucket(mutation.bucket);
   if (bucket && space != FreeSpace::kCritical &&
       types::data_type(*bucket).traits(mutation, *bucket).adds_data) {
-    return disk_full("free disk space is below min_free_mb",
+    return disk_full("free disk space is below the reserve (see min_free_mb)",
                      "free up disk space; reads, removals and deletions still work");
   }
   if (space == FreeSpace::kCritical) {

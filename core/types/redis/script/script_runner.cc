@@ -131,7 +131,7 @@ void ScriptRunner::call_command(KeyCall& script, Arguments keys, Arguments argum
   error = size_error(*command, arguments);
   if (!error.empty()) return out.error(error);
   if (inputs_.is_disk_low && command->has(Command::kAddsData))
-    return budget_.abort("OOM free disk space is below min_free_mb");
+    return budget_.abort("OOM free disk space is below the reserve (see min_free_mb)");
   bool lacks_member = false;
   if (!try_charge(*command, arguments) || !try_require_data(*command, arguments, &lacks_member))
     return;
