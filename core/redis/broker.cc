@@ -15,6 +15,10 @@ constexpr size_t kBatchBytes = 32 << 10;
 // The subscribers of a large message copy about this much of it at a time, all together.
 constexpr size_t kCopiedBytes = 16 << 20;
 constexpr int64_t kMaxStepsPerPattern = 2'000'000;
+// All later messages wait for a delivery. Beyond this total, an expensive pattern drops its
+// subscribers.
+constexpr int64_t kMaxStepsPerMessage = 20'000'000;
+constexpr int64_t kMaxStepsPerCheapPattern = 256;
 constexpr const char* kBacklogReason = "it does not read its messages fast enough";
 
 uint64_t subscription_bytes(std::string_view name) { return 2 * name.size() + 256; }
@@ -210,14 +214,20 @@ bool Broker::publish(std::string_view channel, std::string_view payload, Deliver
       continue;
     }
     GlobMatcher glob(kMaxStepsPerPattern);
-    if (glob.matches(pattern, channel)) {
+    const auto is_dropped = [&](SubscriberId id) { return drop_reason(id) != nullptr; };
+    const bool is_over_limit = delivery.match_steps > kMaxStepsPerMessage;
+    if (is_over_limit && std::ranges::all_of(ids, is_dropped)) {
+      slice.charge_item(pattern);
+    } else if (glob.matches(pattern, channel)) {
       deliver(ids, encode_command(ArgumentList{"pmessage", pattern}).replace(0, 2, "4"), channel,
               payload, delivery, slice);
-    } else if (glob.is_exhausted()) {
+    }
+    if (glob.is_exhausted() || (is_over_limit && glob.steps() > kMaxStepsPerCheapPattern)) {
       for (const SubscriberId id : ids)
         drop(subscribers_.at(id), "matching its pattern takes too long");
     }
     slice.charge(glob.steps());
+    delivery.match_steps += glob.steps();
     match_steps_ += uint64_t(glob.steps());
     ++next;
   }

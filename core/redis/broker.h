@@ -66,6 +66,7 @@ class Broker {
     size_t receivers = 0;                     // the subscriptions that have received it
     std::optional<std::string> next_pattern;  // nullopt: it has not started
     std::weak_ptr<const std::string> body;
+    int64_t match_steps = 0;
   };
   // Continues a delivery until the slice is spent. Returns true if it is complete.
   bool publish(std::string_view channel, std::string_view payload, Delivery& delivery,

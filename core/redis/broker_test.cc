@@ -38,6 +38,18 @@ Published publish(Broker& broker, std::string_view channel, std::string_view pay
 
 }  // namespace
 
+TEST_CASE("broker: the matching of one message is bounded") {
+  Broker broker;
+  const auto expensive = add_patterns(broker, "*u", 20'000), cheap = broker.add_subscriber([] {});
+  broker.subscribe(cheap, SubscriptionKind::kPattern, "c*", 0);
+  CHECK(publish(broker, "channel", "m").receivers == 1);
+  CHECK_FALSE(broker.drop_reason(expensive));
+  CHECK(publish(broker, std::string(60'000, 'c'), "m").receivers == 1);
+  CHECK(broker.match_steps() < 30'000'000);
+  CHECK(broker.drop_reason(expensive));
+  CHECK_FALSE(broker.drop_reason(cheap));
+}
+
 TEST_CASE("broker: only a subscriber that falls behind is dropped") {
   Broker broker;
   const auto reader = add(broker, "c"), stalled = add(broker, "c");
