@@ -262,7 +262,7 @@ class CompatibilityTest(RedisTest):
                 ["ZADD", "z", *(word for n in numbers for word in (n * 7919 % 9001, n))],
                 ["ZADD", "names", *(word for n in numbers for word in (0, f"{n:05}"))]]
         # Jobs in a queue's retry set. The last two differ only beyond the part that is stored in the subkey.
-        jobs = ["a" * 1_000_000, "a" * 1_000_016, "b" * 3_000_000 + "x", "b" * 3_000_000 + "y"]
+        jobs = ["a" * 8192, "a" * 8208, "b" * 3_000_000 + "x", "b" * 3_000_000 + "y"]
         pop = "local job = redis.call('ZRANGE', KEYS[1], 0, 0)[1] redis.call('ZREM', KEYS[1], job) return job"
         long_members = [*(["ZADD", "jobs", score, job] for score, job in enumerate(jobs)), ["ZRANK", "jobs", jobs[3]],
                         ["ZINCRBY", "jobs", 5, jobs[2]], ["ZRANGE", "jobs", 0, -1, "WITHSCORES"], ["ZREM", "jobs", jobs[0]],

@@ -91,7 +91,7 @@ std::optional<int64_t> parse_sample_size(KeyCall& call) {
 // The result may point into `buffer`. `member` must be visible.
 std::string_view whole_name(const KeyView& key, std::string_view member, std::string& buffer) {
   const std::string_view name = name_of(member);
-  if (!is_abbreviated(name)) return name;
+  if (key.type() != Type::kSortedSet || !is_abbreviated(name)) return name;
   if (const std::optional<Value> value = key.member(member))
     buffer = expand_name(name, value->text());
   return buffer;

@@ -88,7 +88,7 @@ std::string_view members_begin(Type type) { return kTags.substr(tag_index(type),
 std::string_view members_end(Type type) { return kTags.substr(tag_index(type) + 1, 1); }
 
 void append_name(std::string& out, std::string_view name) {
-  out.append(name.substr(0, kMaxMemberBytes));
+  out.append(name.substr(0, kMaxSortedNameBytes));
   if (tail_of(name).empty()) return;
   const XXH128_hash_t hash = XXH3_128bits(name.data(), name.size());
   append_big_endian(out, uint64_t{hash.high64});
@@ -96,12 +96,12 @@ void append_name(std::string& out, std::string_view name) {
 }
 
 std::string expand_name(std::string_view abbreviated, std::string_view value) {
-  return std::string(abbreviated.substr(0, kMaxMemberBytes))
+  return std::string(abbreviated.substr(0, kMaxSortedNameBytes))
       .append(value.substr(std::min(value.size(), kScoreBytes)));
 }
 
 std::string member_subkey(Type type, std::string_view name) {
-  if (tail_of(name).empty()) return make_member_subkey(type, name);
+  if (type != Type::kSortedSet || tail_of(name).empty()) return make_member_subkey(type, name);
   std::string abbreviated;
   append_name(abbreviated, name);
   return make_member_subkey(type, abbreviated);

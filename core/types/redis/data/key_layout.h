@@ -74,14 +74,16 @@ Type type_of(std::string_view subkey);
 std::string_view members_begin(Type type);
 std::string_view members_end(Type type);
 
-// A name of more than kMaxMemberBytes, which only a sorted set can have, is *abbreviated* in
-// subkeys and sort keys: a 128-bit hash of the name replaces its *tail*, the bytes beyond that
-// limit. This appends `name` in that form.
+// The storage engine handles long keys badly. A longer name of a sorted set's member is therefore
+// *abbreviated* in subkeys and sort keys: a 128-bit hash of the name replaces its *tail*, the bytes
+// beyond this limit.
+inline constexpr size_t kMaxSortedNameBytes = 8192;
+// Appends the name of a sorted set's member in that form.
 void append_name(std::string& out, std::string_view name);
 inline std::string_view tail_of(std::string_view name) {
-  return name.substr(std::min(name.size(), kMaxMemberBytes));
+  return name.substr(std::min(name.size(), kMaxSortedNameBytes));
 }
-inline bool is_abbreviated(std::string_view name) { return name.size() > kMaxMemberBytes; }
+inline bool is_abbreviated(std::string_view name) { return name.size() > kMaxSortedNameBytes; }
 // Returns the whole name of a sorted set's member from its abbreviation and its value.
 std::string expand_name(std::string_view abbreviated, std::string_view value);
 
