@@ -1,8 +1,8 @@
 // MULTI, EXEC, DISCARD and WATCH. The commands of a transaction on one key run as one request, and
 // so are atomic on the owner that executes them. If they exceed the limits of a request, the
-// transaction fails without effect. In a transaction on several keys, the commands on each key are
-// one request if they fit (B4 in docs/internals/redis.md). So is a batch of pipelined writes
-// (job.h).
+// transaction fails without effect, unless it only adds or trims. In a transaction on several keys,
+// the commands on each key are one request if they fit (B4 in docs/internals/redis.md). So is a
+// batch of pipelined writes (job.h).
 //
 // After WATCH, the check of the watched key and the commands on that key are one request. The other
 // commands run only if the check has succeeded (B2 in docs/internals/redis.md).
@@ -13,6 +13,7 @@
 #include "core/redis/database_choice.h"
 #include "core/redis/job.h"
 #include "core/redis/sintercard_options.h"
+#include "core/types/redis/commands/functions.h"
 #include "core/types/redis/commands/program.h"
 
 namespace vordb::redis::procedure {
@@ -347,14 +348,42 @@ size_t count_through_last_trim(Queue commands) {
   return count;
 }
 
+// Whether the commands only add members and set the TTL. One large command that adds the same
+// members would not be atomic either.
+bool only_adds_members(Queue commands) {
+  return std::ranges::all_of(commands, [](const QueuedCommand& each) {
+    const Command& command = *each.command;
+    return command.on_key == on_key::expire ||
+           (command.procedure == in_chunks && command.has(Command::kAddsData));
+  });
+}
+
+// Runs `queue`, in which `additions` satisfy only_adds_members(), with few requests.
+Task run_in_steps(Job& job, Queue queue, Queue additions) {
+  std::vector<QueuedCommand> grouped(queue.begin(), queue.end());
+  const auto begin = size_t(additions.data() - queue.data());
+  for (size_t i = begin, first = begin, members = 0, bytes = 0; i < begin + additions.size(); ++i) {
+    const size_t count = member_count(*queue[i].command, queue[i].arguments());
+    members += count;
+    bytes += queue[i].encoded.size();
+    if (members > kMaxProgramMembers || bytes > kMaxProgramBytes) {
+      first = i;
+      members = count;
+      bytes = queue[i].encoded.size();
+    }
+    grouped[first].group_size = i - first + 1;
+  }
+  co_await run_in_order(job, grouped);
+}
+
 // The commands on the key run as early as possible, so that no other command, such as SELECT, has
 // had an effect if they are too large. Only commands on a whole database must precede them.
 Task run_atomically(Job& job, Queue queue, const Plan& plan) {
   const Queue commands = plan.commands;
   const std::string program = encode_program(commands);
   if (!Program(program).is_valid()) {
-    job.output = encode_error(kTooLargeError);
-    co_return;
+    if (only_adds_members(commands)) co_return co_await run_in_steps(job, queue, commands);
+    co_return void(job.output = encode_error(kTooLargeError));
   }
   const size_t first = size_t(commands.data() - queue.data());
   Queue before = queue.first(first);
@@ -370,6 +399,8 @@ Task run_atomically(Job& job, Queue queue, const Plan& plan) {
     return each.command->has(Command::kWrites) || each.command->has(Command::kChangesSession);
   });
   if (is_too_large(reply) && !had_effect) {
+    if (only_adds_members(commands))
+      co_return co_await run_in_steps(job, queue.subspan(before.size()), commands);
     // A key that is trimmed only by this transaction would otherwise never shrink again (B4).
     const size_t count = count_through_last_trim(commands);
     if (count == 0) co_return void(job.output = encode_error(kTooLargeError));

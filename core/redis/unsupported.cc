@@ -38,6 +38,8 @@ std::string unsupported_feature(std::string_view command, std::string_view error
   if (error.starts_with("-ERR a script may access only one key")) return "scripts on several keys";
   if (error.find("exceeds maximum allowed size: it has") != std::string_view::npos)
     return concat({command, " with an oversized argument"});
+  if (error.find("invalid bulk length: the command exceeds") != std::string_view::npos)
+    return "oversized commands";
   if (error.starts_with("-EXECABORT the transaction on one key is too large"))
     return "oversized transactions";
   if (error.find(kNoNotificationsReason) != std::string_view::npos) return "keyspace notifications";

@@ -303,9 +303,9 @@ const Setting kTable[] = {
      .member = &S::tcp_max_message_size_mb,
      .min = 1,
      .max = 64,
-     .description = "Maximum size of a binary protocol frame or a Redis command, and of the data "
-                    "in an HTTP response "
-                    "before JSON encoding, in MiB."},
+     .description =
+         "Maximum size of a binary protocol frame, and of the data in an HTTP response before JSON "
+         "encoding, in MiB. A Redis command may have 4 times as much, up to 64 MiB."},
     {.name = "slow_request_ms",
      .group = "Limits",
      .member = &S::slow_request_ms,

@@ -51,7 +51,7 @@ class TransactionTest(LimitTest):
         client.call("SADD", "s", *range(1500))
         client.call("SET", "v", b"v" * 7_000_000)
         for commands in ([["SADD", "s", "x"], ["SMEMBERS", "s"], ["DEL", "s"]],
-                         [["SADD", "s", f"new{number}"] for number in range(1001)],
+                         [["SREM", "s", 0]] + [["SADD", "s", f"new{number}"] for number in range(1001)],
                          [["SINTER", "s"], ["DEL", "s"]],
                          [["SMEMBERS", "s"]] * 40,
                          [["GET", "v"]] * 3 + [["DEL", "v"]],
@@ -71,6 +71,13 @@ class TransactionTest(LimitTest):
         self.assertEqual(client.call("ZADD", "z", *members), 3000)
         self.assertRegex(str(transaction(client, ["ZCARD", "z"], trim))[:100], "^EXECABORT")
         self.assertEqual(transaction(client, ["ZADD", "z", 5000, "new"], trim, ["ZCARD", "z"], ["EXPIRE", "z", 60]), [1, 2991, 10, 1])
+
+    def test_a_job_queue_can_put_many_jobs_back(self):
+        client = self.start()
+        additions = [["ZADD", "z", 1, number] for number in range(1001)]
+        self.assertEqual(transaction(client, *additions, ["EXPIRE", "z", 60]), [1] * 1002)
+        self.assertEqual(transaction(client, *[["SADD", "large", str(number) * 1_000_000] for number in range(5)]), [1] * 5)
+        self.assertEqual(client.call("RPUSH", "queue", *[b"j" * 6_000_000] * 10), 10)
 
     def test_other_commands_do_not_split_a_transaction_on_one_key(self):
         client = self.start()

@@ -29,7 +29,8 @@ ShardLoop::Options loop_options(const NodeRuntimeOptions& options) {
   loop.frames.idle_timeout_ms = options.idle_timeout_ms;
   loop.frames.budget = BufferBudget(options.max_held_bytes, shards);
   loop.redis = {.max_connections = per_shard(options.descriptors.redis_connections, shards),
-                .max_request_bytes = options.max_frame_bytes,
+                // A stopping worker pushes all its jobs back with one command.
+                .max_request_bytes = std::min(4 * options.max_frame_bytes, 64u << 20),
                 .idle_timeout_ms = options.idle_timeout_ms,
                 .budget = BufferBudget(options.max_held_bytes, shards)};
   loop.http.max_connections = per_shard(options.descriptors.http_connections, shards);

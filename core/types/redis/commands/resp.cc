@@ -202,7 +202,8 @@ RequestParser::Status RequestParser::parse_array(std::string_view input, size_t 
     if (next > max_bytes && is_unauthenticated) return fail("unauthenticated bulk length");
     if (*number > 512 << 20) return fail("invalid bulk length");  // as in Redis
     if (next > max_bytes)
-      return fail("invalid bulk length: the command exceeds tcp_max_message_size_mb");
+      return fail(
+          "invalid bulk length: the command exceeds 64 MiB or 4 times tcp_max_message_size_mb");
     if (next > input.size()) {
       expected_bytes_ = next;
       return Status::kIncomplete;
