@@ -11,7 +11,7 @@ TEST_JOBS ?= $(shell expr $(JOBS) + 1)
 ARGS ?=
 # make install: the installation directory. DESTDIR is also supported.
 PREFIX ?= /usr/local
-# make package: the Debian revision, as in 0.1.0-1. Increase it for each build that you deploy.
+# make package: the Debian revision, as in 0.2.0-1. Increase it for each build that you deploy.
 REVISION ?= 1
 # make check: a pattern such as 'merge*' or 'server: merged*'. The default is all tests of core.
 T ?=
@@ -23,6 +23,8 @@ STEP ?=
 SEEDS ?= 2000
 SEEDS_CROSS ?= 100
 SCENARIO ?= --random
+# make verify: options of scripts/verify.py, such as --minutes 30.
+VERIFY_FLAGS ?=
 # make bench: a Kvrocks program to include in the comparison of three nodes.
 KVROCKS ?=
 # make swarm and make properties: the part of the work for this machine, as i/n.
@@ -128,6 +130,10 @@ properties: deps ## Run the property tests with CASES inputs each, with results 
 	VORDB_PROPERTY_CASES=$(CASES) VORDB_PROPERTY_SEED=$$(($(FIRST_SEED) + $(firstword $(subst /, ,$(SHARD))))) \
 	  $(CTEST) --timeout 3600 --label-regex '^properties$$' --label-exclude '^long$$' \
 	  --output-junit "$(CURDIR)/build/results/properties.xml"
+
+.PHONY: verify
+verify: build ## Run all verification layers and mutants, and write docs/testing/results.md; resumes
+	scripts/verify.py --jobs $(JOBS) $(VERIFY_FLAGS)
 
 .PHONY: format
 format: ## Format all sources in place
