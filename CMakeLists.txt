@@ -9,7 +9,7 @@
 # path determines its target.
 
 cmake_minimum_required(VERSION 3.25)
-project(vordb VERSION 0.1.0 LANGUAGES CXX)
+project(vordb VERSION 0.2.0 LANGUAGES CXX)
 
 option(BUILD_TESTING "Build the tests and the proofs (implies the simulator)" ON)
 option(VORDB_SIMULATOR "Build the simulator, vordb-sim" ON)
@@ -120,6 +120,7 @@ if(BUILD_TESTING)
   vordb_system_test(redis_limits_test)
   vordb_system_test(redis_compatibility_test)
   vordb_system_test(serve_test)
+  vordb_system_test(upgrade_test)
 
   vordb_check_headers(core vordb_core_testing vordb_node vordb_tool)
   vordb_check_headers(io vordb_io)

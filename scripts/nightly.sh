@@ -12,7 +12,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
 steps=(asan tsan fuzz disk headers analyze lto rocksdb proofs properties explore canary seeds histories many
-  mutants page backup redis redis_applications redis_soak sites console monitoring package containers compilers bench soak fresh)
+  mutants page backup upgrade redis redis_applications redis_soak sites console monitoring package containers compilers bench soak fresh)
 out=build/nightly
 
 limited() {
@@ -173,6 +173,17 @@ system_test() {
 }
 
 step_backup() { build release vordb vordb-cli && system_test backup test; }
+
+# The last release is the commit that added the newest test data. NIGHTLY_RELEASE names another one.
+step_upgrade() {
+  local release old=$PWD/$out/release
+  release=${NIGHTLY_RELEASE:-$(git log -1 --format=%H -- server/system_tests/released)}
+  build release vordb vordb-cli || return 1
+  [ -d "$old" ] || git clone --quiet --shared --no-checkout . "$old"
+  git -C "$old" checkout --quiet --detach "$(git rev-parse "$release")" &&
+    (cd "$old" && build release vordb) &&
+    OLD_BIN_DIR=$old/build/release/bin system_test upgrade test
+}
 
 step_redis() { build release vordb vordb-cli && system_test redis_external redis-clients; }
 

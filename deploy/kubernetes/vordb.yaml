@@ -71,7 +71,7 @@ spec:
                 matchLabels: { app.kubernetes.io/name: vordb }
       containers:
         - name: vordb
-          image: vordb:0.1.0
+          image: vordb:0.2.0
           env:
             - name: VORDB_NODE_ID
               valueFrom:

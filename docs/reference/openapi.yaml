@@ -1,7 +1,7 @@
 openapi: 3.0.3
 info:
   title: VorDB HTTP API
-  version: 0.1.0
+  version: 0.2.0
   description: |
     Any node accepts requests for any key. Request bodies are JSON objects, and unknown fields and query parameters
     are rejected. Responses may gain fields in later versions. The reference in docs/reference/http-api.md has details.

@@ -157,10 +157,10 @@ class Node:
                       "--ring-size", 64, "--column-families", 2, *flags]
         if "--shards" not in flags:
             self.flags += ["--shards", 2]
-        self.process = None
+        self.program, self.process = BIN_DIR / "vordb", None
 
     def start(self):
-        self.process = self.test.spawn(self.name, BIN_DIR / "vordb", *self.flags,
+        self.process = self.test.spawn(self.name, self.program, *self.flags,
                                        env=self.environment, cwd=self.test.directory)
 
     def wait_until_ready(self):
