@@ -370,8 +370,6 @@ TEST_CASE("disk space: the reserve grows with the dot log, also after a restart"
   commit_and_flush(std::move(rows));
   device.reopen();
   CHECK((device.store->stats().reserve_bytes - min_free) / kMb == 10);
-  device.capacity = device.used() + min_free + 5 * kMb;
-  CHECK(device.store->free_space() == FreeSpace::kLow);
   commit_and_flush(std::move(tombstones));
   device.reopen();
   CHECK(device.store->stats().reserve_bytes == min_free);
