@@ -119,7 +119,8 @@ void ReplyWriter::verbatim(std::string_view text, std::string_view format) {
   out_->append(format).append(":").append(text).append("\r\n");
 }
 
-int64_t take_number(std::string_view& reply) {
+// Unless it is inlined, from_chars() handles any base, which takes 5% of a local command.
+[[gnu::flatten]] int64_t take_number(std::string_view& reply) {
   if (reply.empty()) return 0;
   int64_t number = 0;
   const char* const end =
