@@ -57,7 +57,7 @@ void SmallCluster::start_node(std::vector<std::string> members, std::vector<std:
   options.address = address_of(nodes());
   options.initial_members = std::move(members);
   options.seed_nodes = std::move(seeds);
-  if (is_remote) options.site = "remote";
+  options.site = is_remote ? "remote" : "local";
   options.ring_size = 1;
   options.column_families = 1;
   options.cache_bytes = 0;  // cache contents would multiply the states

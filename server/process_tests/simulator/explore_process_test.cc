@@ -2,6 +2,7 @@
 // models that are fast enough to check on every change.
 #include <doctest/doctest.h>
 
+#include <sstream>
 #include <string>
 
 #include "server/process_tests/process_harness.h"
@@ -30,6 +31,17 @@ void check_complete(const std::string& name) {
 TEST_CASE("explore: all interleavings of a write, a read and a crash satisfy the properties") {
   for (const char* const name : {"write-lost", "write-crash", "write-read", "write-one-read-all"})
     check_complete(name);
+}
+
+TEST_CASE("explore: the search of every model begins without a violation") {
+  std::istringstream models(explore("--list").out);
+  size_t count = 0;
+  for (std::string name, description; models >> name && std::getline(models, description);
+       ++count) {
+    const ProgramResult result = explore(name + " --states 1 --allow-partial --jobs 1");
+    CHECK_MESSAGE((name == "canary" || !printed(result, "VIOLATION")), name, ": ", result.out);
+  }
+  CHECK(count > 30);
 }
 
 TEST_CASE("explore: ownership changes tolerate a deviation at any point" *
