@@ -45,7 +45,7 @@ class Verification:
             stop(3, "the time limit has expired; run the same command again to resume")
         return (self.deadline - time.monotonic()) / 60
 
-    def part(self, name, command, result_file=None):
+    def part(self, name, command, result_file=None, passing=(0,)):
         """Returns the saved output of the command, or of `result_file`. Runs the command if there is none."""
         path = self.directory / f"{name}.json"
         saved = json.loads(path.read_text()) if path.exists() else {}
@@ -58,7 +58,7 @@ class Verification:
                 stop(2, f"{' '.join(words)} has exited with {result.returncode} and no result")
             saved = {"command": words, "status": result.returncode, "output": text}
             path.write_text(json.dumps(saved))
-        if saved["status"] != 0:
+        if saved["status"] not in passing:
             self.failures.append(f"`{name}` exited with status {saved['status']}")
         return saved["output"]
 
@@ -69,12 +69,13 @@ class Verification:
     def models(self):
         names = [line.split()[0] for line in run(BIN / "vordb-sim", "explore", "--list").stdout.splitlines()]
         results = [json.loads(self.part(f"model-{name}", [BIN / "vordb-sim", "explore", name, "--states", self.options.states,
-                                                          "--allow-partial", "--json", "--jobs", self.options.jobs]))
+                                                          "--allow-partial", "--json", "--jobs", self.options.jobs], passing=(0, 3)))
                    for name in names if name != "canary"]
         complete = sum(result["complete"] for result in results)
         return (f"{sum(result['outcome'] == 'VIOLATION' for result in results)} violations in {len(results)} models and "
                 f"{sum(result['states'] for result in results):,} states. {complete} searches were complete, and "
-                f"{len(results) - complete} ended at the limit of {self.options.states:,} states.")
+                f"{len(results) - complete} ended at the limit of {self.options.states:,} states. These ended before they had "
+                f"tried every kind of step and check: {quoted(result['model'] for result in results if result['untested'])}.")
 
     def properties(self):
         junit = self.directory / "properties.xml"
