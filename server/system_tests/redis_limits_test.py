@@ -79,6 +79,13 @@ class TransactionTest(LimitTest):
         self.assertEqual(transaction(client, *[["SADD", "large", str(number) * 1_000_000] for number in range(5)]), [1] * 5)
         self.assertEqual(client.call("RPUSH", "queue", *[b"j" * 6_000_000] * 10), 10)
 
+    def test_scans_of_long_members_count_toward_the_limit(self):
+        client = self.start()
+        client.call("ZADD", "z", 1, b"m" * 7_000_000)
+        replies = transaction(client, *[["ZSCAN", "z", 0, "MATCH", "x*"]] * 900)
+        self.assertEqual(replies[0], [b"0", []])
+        self.assertRegex(str(replies[100]), "^ERR too many scans")
+
     def test_other_commands_do_not_split_a_transaction_on_one_key(self):
         client = self.start()
         client.call("SADD", "s", *range(1500))

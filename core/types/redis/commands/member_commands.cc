@@ -154,7 +154,7 @@ void scan(KeyCall& call) {
     if (!options.error.empty()) return call.out.error(options.error);
     // MATCH can keep the replies small, so their size limit does not bound the work of a
     // transaction with many scans. That work is counted in steps of GlobMatcher.
-    constexpr int64_t kMaxScanSteps = 20'000'000, kStepsPerMember = 100;
+    constexpr int64_t kMaxScanSteps = 20'000'000, kStepsPerMember = 100, kCopiedBytesPerStep = 8;
     if (call.context.scan_steps > kMaxScanSteps)
       return call.out.error(
           "ERR too many scans in one transaction or script; send them separately");
@@ -162,7 +162,10 @@ void scan(KeyCall& call) {
     call.context.scan_steps += kStepsPerMember * std::ssize(members);
     GlobMatcher glob;
     std::erase_if(members, [&](std::string_view member) {
-      return !glob.matches(options.pattern, whole_name(call.key, member, buffer));
+      buffer.clear();
+      const std::string_view name = whole_name(call.key, member, buffer);
+      call.context.scan_steps += std::ssize(buffer) / kCopiedBytesPerStep;
+      return !glob.matches(options.pattern, name);
     });
     call.context.scan_steps += glob.steps();
     if (glob.is_exhausted()) return call.out.error(kExpensivePatternError);
