@@ -24,9 +24,7 @@ constexpr size_t kErrorBytes = 128;  // replacing a smaller reply with an error 
 constexpr std::string_view kTooLargeError =
     "EXECABORT the transaction on one key is too large to be atomic, and had no effect; the limits "
     "are 10,000 commands, 1,000 members, 10 MB, 10,000 members or 4 MiB removed by range and, if "
-    "it only "
-    "reads, 50,000 visited members; "
-    "split it, or use a pipeline without MULTI";
+    "it only reads, 50,000 visited members; split it, or use a pipeline without MULTI";
 
 // The arguments are decoded on demand, because they need several times the memory of `encoded`.
 struct QueuedCommand {

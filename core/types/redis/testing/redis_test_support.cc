@@ -100,10 +100,9 @@ std::string describe_ordered(KeyState state, uint64_t now_ms) {
   const std::string command = encode_inline_commands(
       type == redis::Type::kList ? "LRANGE k 0 -1" : "ZRANGE k 0 -1 WITHSCORES");
   redis::RangeContext ranges;
-  const std::string reply =
-      redis::Program(command)
-          .run(state, /*writer=*/nullptr, {.now_ms = now_ms, .ranges = &ranges})
-          .value();
+  std::string reply = redis::Program(command)
+                          .run(state, /*writer=*/nullptr, {.now_ms = now_ms, .ranges = &ranges})
+                          .value();
   redis::ArgumentList words;
   std::string_view rest = reply;
   if (!redis::take_command(rest, &words)) return reply;
