@@ -59,10 +59,13 @@ if(VORDB_LLD AND NOT (VORDB_LTO AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU"))
   add_link_options(-fuse-ld=lld)
 endif()
 
-# With these settings, different clones and build directories share cached objects.
+# In depend mode, a cache miss costs no additional run of the preprocessor. The other settings let
+# ccache handle precompiled headers.
 find_program(VORDB_CCACHE ccache)
 if(VORDB_CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER
-      "${CMAKE_COMMAND}" -E env "CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}" CCACHE_NOHASHDIR=1
-      "${VORDB_CCACHE}")
+      env CCACHE_DEPEND=1 CCACHE_SLOPPINESS=pch_defines,time_macros "${VORDB_CCACHE}")
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    add_compile_options("SHELL:-Xclang -fno-pch-timestamp")
+  endif()
 endif()
