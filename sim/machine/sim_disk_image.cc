@@ -7,6 +7,7 @@
 
 #include "core/base/assert.h"
 #include "core/base/fingerprint.h"
+#include "core/storage/free_space.h"
 #include "sim/machine/sim_disk_faults.h"
 
 namespace vordb::sim {
@@ -200,9 +201,9 @@ DiskBacklog SimDiskImage::backlog() const {
 }
 
 FreeSpace SimDiskImage::space_with(uint64_t used_bytes) const {
-  if (capacity_bytes_ == 0 || used_bytes <= capacity_bytes_ / 16 * 12) return FreeSpace::kEnough;
-  if (used_bytes <= capacity_bytes_ / 16 * 13) return FreeSpace::kLow;
-  return used_bytes <= capacity_bytes_ / 16 * 14 ? FreeSpace::kVeryLow : FreeSpace::kCritical;
+  if (capacity_bytes_ == 0) return FreeSpace::kEnough;
+  return classify_free_space(capacity_bytes_ - std::min(used_bytes, capacity_bytes_),
+                             /*min_free_bytes=*/capacity_bytes_ / 4, /*log_bytes=*/0);
 }
 
 FreeSpace SimDiskImage::free_space() {
