@@ -101,14 +101,23 @@ struct Stamp {
 // the disk. It must then not be called again, and Edit::next_run must be set.
 using MemberLoader = absl::FunctionRef<bool(const std::string& member)>;
 
+// The position of the owner that executes a mutation. It determines whether a deletion may hide the
+// members of a large key at once (R12).
+enum class Executor : uint8_t {
+  kOther,
+  kSoleOwner,      // no other node stores the key
+  kConnectedHome,  // it executes all commands on the key, and reaches all owners
+  kSubstitute,     // it replaces such a home, whose last mutations it may lack
+};
+
 // The inputs of DataType::apply().
 struct WriteContext {
   const Bucket& bucket;
   Stamp stamp;
   const std::optional<std::string>& resume_after;  // Edit::resume_after of the previous step
   bool has_earlier_edits;                          // an earlier step has changed the key
-  bool is_sole_owner;                              // no other node stores the key
-  uint64_t seed;                                   // LoadPlan::seed
+  Executor executor;
+  uint64_t seed;  // LoadPlan::seed
 
   // Set if another owner may be extending the TTL of a key that has expired here. Only expiration
   // times before this one are certain to have taken effect (R9 in redis.md).

@@ -143,6 +143,29 @@ TEST_CASE_FIXTURE(Cluster, "H2: a restarted home does not execute while it lacks
   CHECK(harness.fallbacks() == fallbacks);
 }
 
+TEST_CASE_FIXTURE(Cluster, "R12: a large deletion takes one step, and hides no later fallback") {
+  std::string push = "RPUSH k";
+  for (int i = 0; i < 1000; ++i) push += " old";
+  for (int i = 0; i < 11; ++i) run(a, push);
+  harness.run_for(3'000);
+  harness.drop_data_from(a);
+  harness.sent_messages.clear();
+  CHECK(run(a, "DEL k") == ":1\r\n");
+  CHECK(run(a, "EXISTS k") == ":0\r\n");
+  const auto has_delta = [](const pb::PeerMessage& m) { return m.has_delta(); };
+  CHECK(last_message(a, b, has_delta).ByteSizeLong() < 500);
+  harness.stop(a);
+  harness.run_for(6'000);
+  CHECK(run(b, "RPUSH k new") == ":11001\r\n");
+  CHECK(run(b, "RPUSH k newer") == ":11002\r\n");
+  CHECK(run(b, "LRANGE k -3 -2") == "*2\r\n$3\r\nold\r\n$3\r\nnew\r\n");
+  harness.drop_filter = nullptr;
+  harness.link_filter = nullptr;
+  REQUIRE(harness.restart(a).ok());
+  harness.run_for(10'000);
+  CHECK(run(c, "LRANGE k 0 2") == "*2\r\n$3\r\nnew\r\n$5\r\nnewer\r\n");
+}
+
 TEST_CASE_FIXTURE(Cluster, "H2: late writes to other buckets do not end a home's readiness") {
   harness.drop_data_from(b);
   for (int i = 0; i < 200; ++i) {

@@ -69,11 +69,25 @@ Edit to_edit(KeyEditor& editor) {
   return edit;
 }
 
+// R12: a home hides more members than the first number at once. Its substitute starts a new
+// instance at the second, because it may remove members before it adds any.
+constexpr uint64_t kMaxRemovedMembers = 10'000;
+constexpr uint64_t kMaxUnguardedMembers = 100;
+
+// Returns the number of members, or 0 if they belong to several instances.
+uint64_t single_instance_size(const KeyState& header, uint64_t now_ms) {
+  const KeyView key(header, now_ms);
+  const auto is_visible = [&](const auto& row) { return !key.is_obsolete(row.type, row.instance); };
+  return std::ranges::count_if(key.summary().rows, is_visible) == 1 ? key.size() : 0;
+}
+
 // Whether a deletion writes a tombstone that hides all members, instead of removing them page by
-// page. It would hide concurrent writes too, so there must be no other owner. A program that also
-// lists members is excluded, because they are not all loaded.
-bool uses_tombstone(const Program& program, const LoadedKey& key, bool is_sole_owner) {
-  return key.has_more() && is_sole_owner && !program.lists_members();
+// page. A program that also lists members is excluded, because they are not all loaded.
+bool uses_tombstone(const Program& program, const LoadedKey& key, const WriteContext& context) {
+  if (!key.has_more() || program.lists_members()) return false;
+  return context.executor == Executor::kSoleOwner ||
+         (context.executor == Executor::kConnectedHome && !context.resume_after &&
+          single_instance_size(key.state, context.stamp.hlc.ms()) > kMaxRemovedMembers);
 }
 
 // Whether the names of the changed members are too long for the log record of one dot.
@@ -275,7 +289,7 @@ class RedisType final : public DataType {
              const WriteContext& context) const override {
     const Program& program = program_of(mutation);
     if (!program.is_valid()) return Edit::rejection(malformed_error());
-    const bool has_tombstone = uses_tombstone(program, key, context.is_sole_owner);
+    const bool has_tombstone = uses_tombstone(program, key, context);
     // A transaction or script has only one step, so it fails if its members are not all loaded,
     // unless a tombstone can delete them.
     if (key.is_too_large || (key.has_more() && program.is_transaction() && !has_tombstone)) {
@@ -287,6 +301,9 @@ class RedisType final : public DataType {
     KeyEditor editor(key.state);
     KeyWriter writer(editor, clock, dot, hlc, are_predecessors_sealed);
     if (has_tombstone) writer.delete_with_tombstones();
+    if (context.executor == Executor::kSubstitute &&
+        single_instance_size(key.state, hlc.ms()) > kMaxUnguardedMembers)
+      writer.avoid_earlier_instances();
     if (context.certain_expiry_time)
       writer.limit_cutoff(*context.certain_expiry_time, /*may_purge=*/!context.is_purged);
     Edit edit;

@@ -103,7 +103,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
                   .stamp = stamp,
                   .resume_after = mutate.resume_after_subkey,
                   .has_earlier_edits = !mutate.dots.empty(),
-                  .is_sole_owner = vnode.is_sole_owner(),
+                  .executor = executor_for(mutation),
                   .seed = task.load.entries.seed,
                   .certain_expiry_time = certain_expiry_time(mutation),
                   .is_purged = mutate.is_purged,
@@ -352,6 +352,18 @@ bool Writer::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
 }
 
 // ---- large and expired keys
+
+// A home does not hide the members of a fenced database, because it may have been deposed (H11).
+types::Executor Writer::executor_for(const KeyMutation& mutation) const {
+  if (vnode.is_sole_owner()) return types::Executor::kSoleOwner;
+  if (mutation.home_role == HomeRole::kNone || mutation.quorums.write != 0 ||
+      vnode.roles.has_remote_peers())
+    return types::Executor::kOther;
+  if (mutation.home_role != HomeRole::kHome) return types::Executor::kSubstitute;
+  if (turn.suspected_peers.empty() && turn.offline_peers.empty())
+    return types::Executor::kConnectedHome;
+  return vnode.roles.home.is_failover() ? types::Executor::kSubstitute : types::Executor::kOther;
+}
 
 // A home that reaches all owners has executed every renewal itself, unless there are other sites.
 std::optional<Hlc> Writer::certain_expiry_time(const KeyMutation& mutation) const {

@@ -63,6 +63,7 @@ class Writer : Component {
 
   // ---- large and expired keys
   // Returns WriteContext::certain_expiry_time.
+  types::Executor executor_for(const KeyMutation& mutation) const;
   std::optional<Hlc> certain_expiry_time(const KeyMutation& mutation) const;
   TaskStatus purge_expired_key(KeyTask& task, const types::DataType& type, Hlc hlc);
   bool follows_purge(const KeyTask& task, const types::Edit& edit) const;

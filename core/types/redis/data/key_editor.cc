@@ -252,7 +252,7 @@ crdt::Payload KeyWriter::make_member_payload(const KeyView& key, Type type,
   VORDB_ASSERT(!key.exists() || key.type() == type,
                "a member must join an instance of its own type (R1, R3)");
   if (!key.exists()) delete_expiry();  // a new key must not inherit a leftover TTL (R4)
-  if (!key.exists() && (type == Type::kList || type == Type::kSortedSet))
+  if (!joins_instance(key) && (type == Type::kList || type == Type::kSortedSet))
     editor_.begin_rows(type, hlc_);
   crdt::Payload payload;
   payload.instance = instance_for(key);

@@ -142,9 +142,10 @@ class KeyWriter {
   void remove_key();
   bool has_removed_key() const { return has_removed_key_; }
   // Makes remove_key() write a tombstone instead, which hides all older data of the key, even data
-  // that is not loaded or not yet received here. No further pages need to be deleted. It would hide
-  // concurrent writes too, so the key must have no other owner.
+  // that is not loaded or not yet received here. No further pages need to be deleted.
   void delete_with_tombstones() { uses_tombstones_ = true; }
+  // Puts new members into a new instance, which an earlier tombstone in transit cannot hide (R12).
+  void avoid_earlier_instances() { min_instance_ = hlc_; }
 
   // Garbage-collects the header and the members in [begin, end), which must be fully loaded (R5).
   // `now` is the current view of the key, and `stable` is the view at the time up to which this
@@ -157,7 +158,10 @@ class KeyWriter {
   void purge_header(const KeyView& key);
 
  private:
-  Hlc instance_for(const KeyView& key) const { return key.exists() ? key.instance() : hlc_; }
+  bool joins_instance(const KeyView& key) const {
+    return key.exists() && key.instance() >= min_instance_;
+  }
+  Hlc instance_for(const KeyView& key) const { return joins_instance(key) ? key.instance() : hlc_; }
   Hlc prepare_cutoff(const KeyView& key);
   // Returns the time at which the field was added, or the next unused timestamp if it is absent.
   Hlc assign_added_at(const KeyView& key, std::string_view field);
@@ -186,6 +190,7 @@ class KeyWriter {
   uint64_t string_expiry_ms_ = 0;
   bool has_removed_key_ = false;
   bool uses_tombstones_ = false;
+  Hlc min_instance_;
   std::optional<Hlc> stable_time_;
   bool may_purge_ = false;
   bool needs_purge_ = false;
