@@ -44,8 +44,9 @@ struct OwnerQuorums {
   uint8_t read = 0;        // it first gets the writes of this many owners; 0: none
   uint8_t write = 0;       // it replies once this many owners have what the reply shows; 0: at once
   bool wants_all = false;  // it also waits for the writes of the other reachable owners
-  bool is_covered = false;  // set by the vnode once it has the writes of the read quorum
-  VORDB_FIELDS(OwnerQuorums, read, write, wants_all, is_covered)
+  bool is_covered = false;   // set by the vnode once it has the writes of the read quorum
+  bool is_disputed = false;  // set by the vnode if the other owners' entries differ (H12)
+  VORDB_FIELDS(OwnerQuorums, read, write, wants_all, is_covered, is_disputed)
 };
 
 // Coordinator -> vnode: mutate one key. The vnode replies once the mutation is durable, and sends

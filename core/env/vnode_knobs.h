@@ -73,6 +73,8 @@ struct VnodeKnobs {
   // How long Redis commands wait for a home that lacks writes after a failure, before they fall
   // back (H2).
   uint64_t home_wait_us = 200'000;
+  // How long a home waits for further owners to confirm a key's entries (H12). 0: it asks none.
+  uint64_t comparison_wait_us = 500'000;
   bool operator==(const VnodeKnobs&) const = default;
 };
 

@@ -71,6 +71,11 @@ TaskStatus Dispatcher::run_key_task(KeyTask& task, TaskInput input) {
   if (std::holds_alternative<RepairTask>(task.action)) return scrubber().repair(task);
   if (std::holds_alternative<RecountTask>(task.action))
     return scrubber().recount(task, input.read_result);
+  if (std::holds_alternative<CompareTask>(task.action)) {
+    const TaskStatus status = gate().comparer().make_copy(task, input.read_result);
+    execute(gate().advance());
+    return status;
+  }
   return collector().strip(task, input.read_result);
 }
 
@@ -98,6 +103,7 @@ void Dispatcher::on_quorum_status(HomeStatus&& status) {
 // Requests are waiting, so the rate limit of a catch-up does not apply to its first batches.
 void Dispatcher::poll_gate() {
   std::vector<NodeNumber> sources;
+  gate().comparer().poll();
   execute(gate().advance());
   execute(gate().poll(sources));
   if (vnode.is_erased() || !vnode.durable.status.is_activated) return;
@@ -197,6 +203,11 @@ void Dispatcher::on_peer_message(const pb::PeerMessage& message) {
     scrubber().receive(message.scrub_request(), from.node, message.epoch());
   } else if (message.has_scrub_response()) {
     scrubber().receive(message.scrub_response(), from.node);
+  } else if (message.has_compare_request()) {
+    gate().comparer().receive(message.compare_request(), from.node);
+  } else if (message.has_compare_response()) {
+    gate().comparer().receive(message.compare_response(), from.node);
+    execute(gate().advance());
   } else {
     on_updates(message, from);
   }

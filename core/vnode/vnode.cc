@@ -29,8 +29,11 @@ void Vnode::step(KeyMutation&& mutation, Turn& turn) {
   run_event(turn, [&](Dispatcher& events) { events.on_mutation(std::move(mutation)); });
 }
 
-// Reads and listings start no tasks.
-void Vnode::step(KeyRead&& read, Turn& turn) { dispatcher(turn).reader().begin(std::move(read)); }
+// Listings and reads start no tasks, except to compare entries for a read quorum.
+void Vnode::step(KeyRead&& read, Turn& turn) {
+  if (read.quorums.read < 2) return dispatcher(turn).reader().begin(std::move(read));
+  run_event(turn, [&](Dispatcher& events) { events.reader().begin(std::move(read)); });
+}
 
 std::optional<CachedKey> Vnode::find_cached(const CachedRead& read, Turn& turn) {
   return dispatcher(turn).reader().find_cached(read);

@@ -562,6 +562,8 @@ bool is_between_vnodes(const pb::PeerMessage& message) {
     case Body::kPush:
     case Body::kScrubRequest:
     case Body::kScrubResponse:
+    case Body::kCompareRequest:
+    case Body::kCompareResponse:
       return true;
     default:
       return false;

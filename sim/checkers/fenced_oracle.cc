@@ -21,7 +21,7 @@ FencedOracle::Call FencedOracle::begin(size_t slot, uint64_t variant, RedisTime 
   if (!slots_.contains(slot) || keys_[slots_[slot]].is_retired ||
       keys_[slots_[slot]].acknowledged.size() >= kMaxAcknowledged) {
     slots_[slot] = keys_.size();
-    keys_.push_back({absl::StrCat("fenced", keys_.size()), Kind(slot % 3)});
+    keys_.push_back({absl::StrCat(kPrefix, keys_.size()), Kind(slot % 3)});
   }
   Key& key = keys_[slots_[slot]];
   Call call{{"GET", key.name}, slots_[slot], key.acknowledged.size(), kLockTtlsMs[variant]};

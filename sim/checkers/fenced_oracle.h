@@ -23,6 +23,7 @@ class FencedOracle {
  public:
   // The number of keys in use. A slot's kind is its number modulo 3.
   static constexpr size_t kSlots = 9;
+  static constexpr char kPrefix[] = "fenced";  // of the names of the keys
   enum Kind : uint8_t { kLock, kCounter, kLog };
 
   struct Call {

@@ -27,6 +27,7 @@ Knobs eager_knobs() {
   knobs.start_wait_intervals = 0;
   knobs.move_failover_us = UINT64_MAX;
   knobs.initial_reads = UINT64_MAX;  // otherwise a first read queries only a minimal quorum
+  knobs.comparison_wait_us = 0;      // no disk of a model loses single records
   return knobs;
 }
 

@@ -109,7 +109,7 @@ struct FencedCluster : Cluster {
   // Lets `a` execute a write that reaches no other owner, and isolates it until it is replaced.
   ClientId depose_after(const std::string& command) {
     harness.link_filter = [this](size_t from, size_t, const pb::PeerMessage& m) {
-      return from == a && !m.has_home_probe();
+      return from == a && !m.has_home_probe() && !m.has_compare_request();
     };
     harness.sent_messages.clear();
     const ClientId client = harness.submit(a, redis_request(command));

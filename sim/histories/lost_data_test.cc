@@ -1,4 +1,5 @@
-// Replicas that have no data, only part of it, or have silently lost a record (D8, D23 to D25).
+// Replicas that have no data, only part of it, or have silently lost a record (D8, D23 to D25,
+// H12).
 #include <doctest/doctest.h>
 
 #include <map>
@@ -39,14 +40,13 @@ void tamper(Sites& c, size_t node, std::string_view part, const MemoryDisk::Reco
   c.run_for(3'000);
 }
 
-bool is_home_of(Sites& c, size_t node, std::string_view name) {
-  const Configuration& configuration = *c.shard(node, 0).configuration();
+size_t home_of(Sites& c, std::string_view name) {
+  const Configuration& configuration = *c.shard(0, 0).configuration();
   const Bucket& bucket = *configuration.bucket(std::string_view("redis-0"));
   const std::string key = redis::stored_key(name);
   const PlacementId placement =
       coordinator::placement_of(bucket, key, cluster::ring_hash(bucket.id, key), configuration);
-  const NodeNumber self = c.shard(node, 0).node();
-  return configuration.home(placement, configuration.site_of(self)).node == self;
+  return configuration.home(placement, configuration.site_of(1)).node - 1;
 }
 
 uint64_t total(Sites& c, uint64_t ShardStats::*stat) {
@@ -108,37 +108,80 @@ TEST_CASE("D23: the partial copies of a lost partition are merged") {
   CHECK(c.present_keys(3) == kKeys);
 }
 
-TEST_CASE("D24: a record that one disk has lost or reverted is neither served nor spread") {
+TEST_CASE("D24: a record that one disk has lost is neither served nor spread") {
   for (size_t victim = 0; victim < 3; ++victim) {
     Sites c("aaa");
-    c.create_database(/*quorum=*/2);
     c.create_bucket({"strict", BucketType::kLww, 0, 3, 2, 2});
-    c.redis(0, "INCR reverted");
-    c.redis(0, "SADD set revived lost");
-    const MemoryDisk::Records reverted = entries_of(c, victim, "reverted");
-    const MemoryDisk::Records revived = entries_of(c, victim, "revived");
-    c.redis(0, "INCR reverted");
-    c.redis(0, "SREM set revived");
-    const std::string strict_key = "lost-register";
-    c.run(0, make_request(Operation::kPut, strict_key, "strict"));
+    c.run(0, make_request(Operation::kPut, "lost", "strict"));
     c.run_for(3'000);
-    // The home executes Redis commands without the entries of other owners (H7).
-    const bool is_set_checked = !is_home_of(c, victim, "set");
-    tamper(c, victim, is_set_checked ? "lost" : strict_key);
-    if (!is_home_of(c, victim, "reverted")) tamper(c, victim, "reverted", reverted);
-    if (is_set_checked) tamper(c, victim, "revived", revived);
-    for (size_t node = 0; node < 3; ++node) {
-      CHECK(c.run(node, make_request(Operation::kGet, strict_key, "strict")).value == "value");
-      CHECK(c.redis(node, "SMISMEMBER set lost revived") == "*2\r\n:1\r\n:0\r\n");
-      CHECK(c.redis(node, "INCR reverted") == ":" + std::to_string(3 + node) + "\r\n");
-    }
+    tamper(c, victim, "lost");
+    for (size_t node = 0; node < 3; ++node)
+      CHECK(c.run(node, make_request(Operation::kGet, "lost", "strict")).value == "value");
     c.run_for(20'000);
-    for (size_t node = 0; node < 3; ++node) {
-      const bool has_damaged_set = node == victim && is_set_checked;  // until the next scrub
-      CHECK(entries_of(c, node, "lost").size() == (has_damaged_set ? 1 : 2));
-      CHECK(entries_of(c, node, "revived").size() == (has_damaged_set ? 1 : 0));
-    }
+    for (size_t node = 0; node < 3; ++node) CHECK(entries_of(c, node, "lost").size() == 1);
   }
+}
+
+TEST_CASE("H12: a home does not build on a record that its disk has lost or reverted") {
+  struct Case {
+    std::string first, second, part, command, reply;
+    bool is_reverted = false;
+  };
+  const std::string script = "EVAL return(redis.call('hget',KEYS[1],'fi'..'eld')) 1 key";
+  for (const Case& each : std::vector<Case>{
+           {"SET key a", "APPEND key b", "key", "GET key", "$2\r\nab\r\n"},
+           {"SET key a", "SET key b", "key", "SETNX key c", ":0\r\n"},
+           {"SET key a", "SET key bc", "key", "APPEND key d", ":3\r\n", /*is_reverted=*/true},
+           {"INCR key", "INCR key", "key", "INCR key", ":3\r\n"},
+           {"INCR key", "INCR key", "key", "INCR key", ":3\r\n", /*is_reverted=*/true},
+           {"HSET key other 1", "HSET key field 5", "field", "HINCRBY key field 1", ":6\r\n"},
+           {"HSET key other 1", "HSET key field 5", "field", script, "$1\r\n5\r\n"},
+           {"SADD key other", "SADD key member", "member", "SMEMBERS key", "*2\r\n"},
+           {"RPUSH key a", "RPUSH key b", "key", "LRANGE key 0 -1", "*2\r\n", true}}) {
+    CAPTURE(each.command);
+    Sites c("aaa");
+    c.create_database(/*quorum=*/2);
+    const size_t home = home_of(c, "key");
+    c.redis(0, each.first);
+    const auto earlier = entries_of(c, home, each.is_reverted ? each.part : "nothing");
+    c.redis(0, each.second);
+    c.run_for(3'000);
+    tamper(c, home, each.part, earlier);
+    REQUIRE(home_of(c, "key") == home);
+    ClientRequest request = Sites::redis_request(each.command);
+    request.key = redis::stored_key("key");
+    ClientReply reply = c.run(0, request);
+    for (int retry = 0; retry < 5 && reply.error.code == ErrorCode::kCorrupt; ++retry)
+      reply = c.run(0, request);
+    CHECK(reply.value.substr(0, each.reply.size()) == each.reply);
+  }
+}
+
+TEST_CASE("H12: a key fails while its home has a deleted member, until a scrub removes it") {
+  Sites c("aaa");
+  c.create_database(/*quorum=*/2);
+  const size_t home = home_of(c, "key");
+  c.redis(0, "SADD key revived other");
+  const MemoryDisk::Records revived = entries_of(c, home, "revived");
+  c.redis(0, "SREM key revived");
+  c.run_for(3'000);
+  tamper(c, home, "revived", revived);
+  CHECK(c.redis(0, "SISMEMBER key revived") == "the replicas of the key differ");
+  CHECK(c.redis(0, "INCR {key}neighbor") == ":1\r\n");
+  c.start_scrub(home, /*trusted_node=*/c.shard((home + 1) % 3).node());
+  c.run_for(20'000);
+  CHECK(c.redis(0, "SISMEMBER key revived") == ":0\r\n");
+}
+
+TEST_CASE("H12: the loss of a record on another owner fails no command") {
+  Sites c("aaa");
+  c.create_database(/*quorum=*/2);
+  c.redis(0, "INCR key");
+  c.run_for(3'000);
+  const size_t home = home_of(c, "key");
+  tamper(c, (home + 1) % 3, "key");
+  tamper(c, home, "nothing");  // empties its cache
+  CHECK(c.redis(0, "INCR key") == ":2\r\n");
 }
 
 TEST_CASE("D24: a read fails if the only two replicas differ") {

@@ -21,6 +21,8 @@
 #include "core/cluster/config/ring.h"
 #include "core/cluster/join/bootstrap.h"
 #include "core/storage/record_keys.h"
+#include "core/types/redis/data/key_layout.h"
+#include "core/types/redis/testing/redis_test_support.h"
 #include "core/wire/sanitized_test.h"
 #include "proto/peer.pb.h"
 #include "sim/histories/cluster_harness.h"
@@ -95,7 +97,7 @@ class Cluster {
     create("strict", BucketType::kLww, 3, 2, 2);
     create("counts", BucketType::kPnCounter, 3, 1, 1);
     create("short", BucketType::kOrswot, 3, 1, 1, 2);
-    create("cache", BucketType::kRedis, 3, 1, 1);  // its homes probe their peers
+    create("cache", BucketType::kRedis, 3, 2, 2);  // its homes probe their peers
     run_workload("a");
     // Without deltas, data travels in pushes and later in gossip.
     harness.drop_filter = [](const pb::PeerMessage& m) { return m.has_delta() || m.has_gossip(); };
@@ -169,6 +171,10 @@ class Cluster {
           if (operation == Operation::kPut) request.request_token = "token " + bucket + key;
           harness.submit(node, request);
         }
+        ClientRequest command =
+            make_request(Operation::kRedisWrite, "cache", redis::stored_key(key));
+        command.value = sim::encode_inline_commands("SADD k member");
+        for (int copy = 0; copy < 2; ++copy) harness.submit(node, command);
         harness.run_for(50);
       }
       harness.submit(node, make_request(Operation::kListKeys, "one", ""));

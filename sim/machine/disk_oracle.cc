@@ -166,7 +166,6 @@ void DiskOracle::check_entries(uint32_t node, const SimDiskImage& disk) {
 }
 
 void DiskOracle::check_redis_keys(uint32_t node, const SimDiskImage& disk) {
-  if (are_summaries_excused_) return findings_.record_excuse(Property::kRedisSummaries);
   for (Family family = kMetaFamily + 1; family < disk.records().family_count(); ++family) {
     // By the prefix of their record keys. Null if a record of the key is corrupt.
     std::map<std::string_view, std::optional<KeyState>> keys;
@@ -181,7 +180,9 @@ void DiskOracle::check_redis_keys(uint32_t node, const SimDiskImage& disk) {
       auto& state = keys.try_emplace(key.substr(0, key.size() - name.subkey.size()), KeyState{})
                         .first->second;
       auto entry = std::make_shared<crdt::Entry>();
-      if (record->corruption != RecordCorruption::kNone ||
+      if (state && damaged_keys_.contains(name.key))
+        findings_.record_excuse(Property::kRedisSummaries);
+      if (record->corruption != RecordCorruption::kNone || damaged_keys_.contains(name.key) ||
           !decode_entry(key, record->value, entry.get()).ok())
         state.reset();
       if (state) state->set(name.subkey, std::move(entry));

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -33,8 +34,8 @@ class DiskOracle {
   // Discards the state kept for a node whose disk was wiped or restored from an older copy.
   void reset_node(uint32_t node);
 
-  // Records that entries were lost or reverted, so that derived data no longer matches them.
-  void excuse_summaries() { are_summaries_excused_ = true; }
+  // Records that an entry of this key was lost or reverted, so that its derived data may not match.
+  void excuse_summary(const std::string& key) { damaged_keys_.insert(key); }
 
   // Records that the node uses this configuration.
   void on_configuration(uint32_t node, const Configuration& configuration);
@@ -70,7 +71,7 @@ class DiskOracle {
                                 const std::string& value, uint64_t timestamp_ms);
 
   Findings& findings_;
-  bool are_summaries_excused_ = false;
+  std::set<std::string, std::less<>> damaged_keys_;
   std::map<std::pair<uint32_t, PlacementId>, VnodeSummary> vnodes_;
   // Maps each dot to a hash of the bucket and key that its mutation changed. Dots are unique only
   // within a placement.

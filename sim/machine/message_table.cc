@@ -100,6 +100,14 @@ constexpr MessageSpec paxos_message(Inner body) {
   return between_members(body, {{}, {}, {S::kStoring, S::kRejoining}});
 }
 
+// A message that a vnode handles in each of its roles.
+constexpr MessageSpec between_any_vnodes(Body body) {
+  return between_vnodes(body, {{S::kSuperseded, S::kUnfenced, S::kDraining, S::kFormerOwner,
+                                S::kReceiving, S::kCaughtUp, S::kIncomplete, S::kOwner},
+                               {},
+                               {}});
+}
+
 // A message whose sender or receiver may not be in a cluster.
 constexpr MessageSpec any_node_message(Inner body, const Cells& cells) {
   return with_cells({true, int(body), ActorKind::kMembership, ActorKind::kMembership, {}}, cells);
@@ -129,11 +137,7 @@ constexpr std::array<MessageSpec, kMessageTypeCount> kTable = {
     updates(Body::kPush),
     with_cells(updates(Body::kSnapshotPart), {{S::kDraining}, {}, {}}),
     // An unfenced vnode handles announcements, because it learns the fence from them.
-    between_vnodes(Body::kAnnouncement,
-                   {{S::kSuperseded, S::kUnfenced, S::kDraining, S::kFormerOwner, S::kReceiving,
-                     S::kCaughtUp, S::kIncomplete, S::kOwner},
-                    {},
-                    {}}),
+    between_any_vnodes(Body::kAnnouncement),
     between_vnodes(Body::kSnapshotPull, {{S::kDraining, S::kFormerOwner, S::kReceiving,
                                           S::kCaughtUp, S::kIncomplete, S::kOwner},
                                          {S::kCorrupt},
@@ -142,11 +146,9 @@ constexpr std::array<MessageSpec, kMessageTypeCount> kTable = {
                                          {S::kSuperseded, S::kUnfenced, S::kDraining,
                                           S::kFormerOwner, S::kReceiving, S::kCaughtUp},
                                          {}}),
-    between_vnodes(Body::kScrubResponse,
-                   {{S::kSuperseded, S::kUnfenced, S::kDraining, S::kFormerOwner, S::kReceiving,
-                     S::kCaughtUp, S::kIncomplete, S::kOwner},
-                    {},
-                    {}}),
+    between_any_vnodes(Body::kScrubResponse),
+    between_any_vnodes(Body::kCompareRequest),
+    between_any_vnodes(Body::kCompareResponse),
     with_cells(
         with_dispatch_checks({false, int(Body::kDigest), ActorKind::kVnode, ActorKind::kVnode, {}}),
         {{S::kShard}, {}, {}}),

@@ -44,7 +44,7 @@ struct MessageSpec {
   const std::string& name() const;
 };
 
-inline constexpr size_t kMessageTypeCount = 40;
+inline constexpr size_t kMessageTypeCount = 42;
 std::span<const MessageSpec, kMessageTypeCount> message_table();
 
 // Returns the index of the message's row. The message must have a body.

@@ -47,6 +47,7 @@ const std::vector<KnobSpec>& knob_specs() {
       {"journal_segment_intervals", &Knobs::journal_segment_intervals, {0, 6}},
       {"max_journaled_bytes", &Knobs::max_journaled_bytes, {0, 20}},
       {"home_wait_us", &Knobs::home_wait_us, {0, 1'000'000}},
+      {"comparison_wait_us", &Knobs::comparison_wait_us, {100'000, 1'000'000}},
       {"max_strips", &Knobs::max_strips, {1, 10}},
       {"max_waiting_merge_bytes", &Knobs::max_waiting_merge_bytes, {1000, 10'000}},
       {"max_body_bytes", &Knobs::max_body_bytes, {1, 2000}},

@@ -203,6 +203,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "job-queue",
                                                  "kill",
                                                  "large-values",
+                                                 "lost-records",
                                                  "membership-churn",
                                                  "one-node-crashes",
                                                  "overload",

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "core/coordinator/load/admission.h"
 #include "core/storage/codec.h"
@@ -52,14 +53,27 @@ bool can_damage(const Configuration& configuration, const SimRecord& record) {
          configuration.bucket(std::string_view(key->bucket));
 }
 
+bool has_only_record_faults(const FaultPlan& plan) {
+  for (size_t kind = 0; kind < kFaultKinds; ++kind) {
+    if (plan.every_ms[kind] != 0 && !damages_record(FaultKind(kind))) return false;
+  }
+  return plan.targeted_crash_per_million + plan.max_random_knobs + plan.fault_points_per_million ==
+         0;
+}
+
 // D24 applies if every request compares two replicas. An increment builds on the record of its own
-// replica, so counters are not covered.
-bool detects_damage(const Bucket* bucket) {
+// replica, so native counters are not covered. H12 covers Redis strings, unless other faults make
+// the owners lag.
+bool detects_damage(const Configuration& configuration, const StoredKey& key,
+                    const FaultPlan& plan) {
+  const Bucket* bucket = configuration.bucket(std::string_view(key.bucket));
   if (!bucket) return false;
   const BucketConfig& config = bucket->config;
+  const bool is_covered = bucket->is_redis() ? absl::StrContains(key.key, FencedOracle::kPrefix) &&
+                                                   has_only_record_faults(plan)
+                                             : config.type != BucketType::kPnCounter;
   return config.replication_n == 3 && config.write_quorum >= 2 && config.read_quorum >= 2 &&
-         (config.type == BucketType::kLww || config.type == BucketType::kOrswot) &&
-         config.ttl_seconds == 0;
+         is_covered && config.ttl_seconds == 0;
 }
 
 }  // namespace
@@ -273,7 +287,7 @@ bool World::damage_record(FaultKind kind) {
   // The damage of other records is only excused.
   const auto is_protected = [&](const auto& candidate) {
     const StoredKey key = *key_of_entry(*configuration, candidate.second->key);
-    return detects_damage(configuration->bucket(std::string_view(key.bucket)));
+    return detects_damage(*configuration, key, scenario_.faults);
   };
   if (std::ranges::any_of(records, is_protected) && choices.below(Decision::kBucket, 4) != 0)
     std::erase_if(records, std::not_fn(is_protected));
@@ -293,7 +307,7 @@ bool World::damage_record(FaultKind kind) {
   const bool is_superseded = bucket.config.type == BucketType::kLww && has_live_value(current);
   if (!is_lost && !is_superseded) unresolved_keys_.insert(key);
   fault_history_.has_damaged_record = true;
-  disk_oracle_.excuse_summaries();
+  disk_oracle_.excuse_summary(key.key);
   backup_drill_.excuse();
   trace_fault(kind,
               absl::StrCat("a record of ", key.bucket, "/", absl::CEscape(key.key), " at ",
@@ -342,8 +356,7 @@ void World::watch_damage(uint32_t victim, PlacementId placement, Family family,
 // The other two replicas must be intact and current.
 bool World::can_outvote_damage(uint32_t machine, const StoredKey& key,
                                PlacementId placement) const {
-  if (!detects_damage(
-          sim_operator_->configuration_of(machine)->bucket(std::string_view(key.bucket))) ||
+  if (!detects_damage(*sim_operator_->configuration_of(machine), key, scenario_.faults) ||
       scenario_.workload.sites != 1 || fault_history_.has_stale_member ||
       !why_not_quiescent().empty())
     return false;

@@ -146,11 +146,14 @@ const KeyState* EntryLoader::find_cached() {
 void EntryLoader::cache_state(bool has_all_members) {
   // Unlike a key task, a read does not keep other tasks from changing the key meanwhile.
   if ((is_read() && target_.commit_count != vnode.durable.durable_commit_count()) ||
-      turn.env.buggify(VnodeFaultPoint::kSkipCachingLoad))
+      turn.env.buggify(is_read() ? VnodeFaultPoint::kSkipCachingRead
+                                 : VnodeFaultPoint::kSkipCachingLoad))
     return;
   const auto state = std::make_shared<KeyState>(target_.state);
   state->has_all_members = has_all_members;
   turn.cache.put(target_.hash, target_.bucket, target_.key, state);
+  if (load_.has_read_disk)
+    turn.cache.set_compared(target_.hash, target_.bucket, target_.key, false);
 }
 
 // The members of a queue are dropped from the cache during a backlog. They can return once it is

@@ -145,7 +145,14 @@ void QuorumGate::request_round(bool wants_clocks) {
 
 void QuorumGate::await_cover(BucketId bucket, OwnerQuorums quorums, GatedRequest&& request) {
   VORDB_ASSERT(!quorums.is_covered, "a request must cover its read quorum only once (H7)");
-  const Wait wait = begin_wait(bucket, quorums);
+  Wait wait = begin_wait(bucket, quorums);
+  if (const auto* read = std::get_if<KeyRead>(&request)) wait.comparison = comparer().begin(*read);
+  if (const auto* task = std::get_if<Box<KeyTask>>(&request))
+    wait.comparison = comparer().begin(std::get<MutateTask>((*task)->action).mutation);
+  enqueue(wait, std::move(request));
+}
+
+void QuorumGate::enqueue(const Wait& wait, GatedRequest&& request) {
   state_.wants_bound_ |= wait.quorums.write != 0 && is_mutation(request);
   state_.requests_[cover_queue(wait.quorums)].emplace_back(wait, std::move(request));
   request_round(/*wants_clocks=*/true);
@@ -214,10 +221,34 @@ std::vector<GatedRequest> QuorumGate::advance() {
   std::vector<GatedRequest> released;
   take_fronts(state_.requests_, [&](const Wait& wait, GatedRequest& request) {
     if (!try_release(wait, request)) return false;
-    released.push_back(std::move(request));
+    const std::optional<bool> has_passed = comparer().take_result(wait.comparison);
+    if (has_passed) {
+      quorums_of(request).is_disputed |= !*has_passed;
+      released.push_back(std::move(request));
+    } else {
+      state_.covered_requests_.emplace(wait.comparison, std::pair(wait, std::move(request)));
+    }
     return true;
   });
+  release_compared(released);
   return released;
+}
+
+// The grants or the partition version may have ended during the comparison.
+void QuorumGate::release_compared(std::vector<GatedRequest>& released) {
+  for (const uint64_t comparison : comparer().take_concluded()) {
+    auto covered = state_.covered_requests_.extract(comparison);
+    if (covered.empty()) continue;
+    auto& [wait, request] = covered.mapped();
+    quorums_of(request).is_disputed = comparer().take_result(comparison) == false;
+    quorums_of(request).is_covered = false;
+    raise_quorums(wait);
+    if (try_release(wait, request)) {
+      released.push_back(std::move(request));
+    } else {
+      enqueue(begin_wait(wait.bucket, wait.quorums), std::move(request));
+    }
+  }
 }
 
 // ---- rounds
@@ -267,7 +298,7 @@ void QuorumGate::restart() {
   take_fronts(state_.replies_, [&](const Wait& wait, Envelope& reply) {
     return try_withhold(wait.executed_version, reply);
   });
-  if (state_.is_idle()) return;
+  if (!state_.needs_probes()) return;
   state_.wants_bound_ = true;
   const auto requeue = [&](auto& queues, const auto& queue_of) {
     for (auto& [size, queue] : std::exchange(queues, {})) {
@@ -285,7 +316,7 @@ void QuorumGate::restart() {
 
 // The deltas of the durable mutations precede the probe on each link.
 void QuorumGate::flush() {
-  if (!std::exchange(state_.is_round_due_, false) || state_.is_idle()) return;
+  if (!std::exchange(state_.is_round_due_, false) || !state_.needs_probes()) return;
   state_.probe_quorum_ = state_.replies_.empty() ? 0 : state_.replies_.rbegin()->first;
   for (const auto& [size, queue] : state_.requests_)
     state_.probe_quorum_ = std::max(state_.probe_quorum_, queue.back().first.quorums.write);
@@ -322,7 +353,7 @@ std::vector<GatedRequest> QuorumGate::poll(std::vector<NodeNumber>& sources) {
     });
   }
   std::erase_if(state_.requests_, [](const auto& row) { return row.second.empty(); });
-  if (state_.is_idle()) return expired;
+  if (!state_.needs_probes()) return expired;
 
   uint64_t patience_us = kFirstGateRetryUs;
   for (const NodeNumber peer : vnode.roles.site_peers)

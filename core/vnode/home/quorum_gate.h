@@ -7,6 +7,7 @@
 //   reply. It is withheld if a failover has replaced the home meanwhile (H11).
 // - A mutation is stamped only below a time that R owners have durably *granted*. The next home
 //   learns that time from one of them, so its writes win over the unacknowledged ones of this home.
+// - A request on a key also waits for a comparison of its entries (key_comparer.h).
 //
 // This vnode counts as one owner, and a moving partition needs both quorums in both owner sets.
 // Only the dots of this site count. The requests and replies of one turn share a *round*: one probe
@@ -23,6 +24,7 @@
 #include "core/api/messages.h"
 #include "core/base/fields.h"
 #include "core/vnode/common/component.h"
+#include "core/vnode/home/key_comparer.h"
 
 namespace vordb::vnode {
 
@@ -30,10 +32,14 @@ using GatedRequest = std::variant<KeyRead, KeyList, Box<KeyTask>>;
 
 class GateState {
  public:
-  bool is_idle() const { return requests_.empty() && replies_.empty(); }
+  bool is_idle() const {
+    return !needs_probes() && comparisons_.empty() && covered_requests_.empty();
+  }
 
  private:
   friend class QuorumGate;
+
+  bool needs_probes() const { return !requests_.empty() || !replies_.empty(); }
 
   struct Wait {
     uint64_t round = 0;  // the first one whose responses count
@@ -41,7 +47,8 @@ class GateState {
     BucketId bucket = 0;
     OwnerQuorums quorums;
     uint64_t executed_version = 0;  // of a reply: DelayedReply::partition_version
-    VORDB_FIELDS(Wait, round, since_us, bucket, quorums, executed_version)
+    uint64_t comparison = 0;        // of a request: KeyComparer::begin()
+    VORDB_FIELDS(Wait, round, since_us, bucket, quorums, executed_version, comparison)
   };
   // The items in arrival order, by the size of their quorum. No queue is empty.
   template <typename Item>
@@ -58,6 +65,9 @@ class GateState {
 
   Queues<GatedRequest> requests_;
   Queues<Envelope> replies_;
+  ComparisonState comparisons_;
+  // The requests that wait only for their comparison, by its ID. They hold up no other request.
+  std::map<uint64_t, std::pair<Wait, GatedRequest>> covered_requests_;
   std::map<NodeNumber, Peer> peers_;
   HomeProbe probe_;            // that of the latest round; the first ID is random
   uint8_t probe_quorum_ = 0;   // the highest W for which its confirmation is valid
@@ -75,9 +85,10 @@ class GateState {
   std::vector<crdt::VersionVector> settled_dots_;
   std::vector<HomeProbe> held_probes_;  // those of other owners that this vnode cannot confirm yet
 
-  VORDB_FIELDS(GateState, requests_, replies_, peers_, probe_, probe_quorum_, is_round_due_,
-               wants_clocks_, wants_bound_, grant_doublings_, doubled_until_us_, required_ms_,
-               retry_us_, retry_round_, settled_dots_, held_probes_)
+  VORDB_FIELDS(GateState, requests_, replies_, comparisons_, covered_requests_, peers_, probe_,
+               probe_quorum_, is_round_due_, wants_clocks_, wants_bound_, grant_doublings_,
+               doubled_until_us_, required_ms_, retry_us_, retry_round_, settled_dots_,
+               held_probes_)
 };
 
 class QuorumGate : Component {
@@ -117,9 +128,14 @@ class QuorumGate : Component {
   // Returns the dots that the sender should get now, because it holds up a reply.
   crdt::VnodeClock receive(HomeStatus&& status);
 
+  // Call advance() after its events.
+  KeyComparer comparer() { return {*this, state_.comparisons_}; }
+
  private:
   using Wait = GateState::Wait;
 
+  void enqueue(const Wait& wait, GatedRequest&& request);
+  void release_compared(std::vector<GatedRequest>& released);
   template <typename Counts>
   bool has_quorum(uint8_t size, const Counts& counts) const;
   bool has_responded(NodeNumber node, uint64_t GateState::Peer::*round, const Wait& wait) const;

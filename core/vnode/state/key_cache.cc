@@ -104,6 +104,20 @@ std::shared_ptr<const KeyState> KeyCache::find(uint64_t hash, BucketId bucket,
   return found->state ? found->state : unpack(found->packed());
 }
 
+KeyCache::Coverage KeyCache::coverage(uint64_t hash, BucketId bucket, std::string_view key) const {
+  const uint32_t index = locate(hash, bucket, key);
+  if (index == kNoSlot) return {};
+  const Slot& found = slot(index);
+  return {!found.state || found.state->has_all_members, found.is_compared};
+}
+
+void KeyCache::set_compared(uint64_t hash, BucketId bucket, std::string_view key,
+                            bool is_compared) {
+  const uint32_t index = locate(hash, bucket, key);
+  if (index != kNoSlot && slot(index).is_compared != is_compared)
+    mutable_slot(index).is_compared = is_compared;
+}
+
 const KeyState* KeyCache::peek(uint64_t hash, BucketId bucket, std::string_view key) {
   const Slot* found = lookup(hash, bucket, key);
   if (!found) return nullptr;

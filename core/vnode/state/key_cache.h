@@ -46,6 +46,13 @@ class KeyCache {
   bool contains(uint64_t hash, BucketId bucket, std::string_view key) const {
     return locate(hash, bucket, key) != kNoSlot;
   }
+  struct Coverage {
+    bool has_all_members = false;
+    bool is_compared = false;  // other owners have confirmed the cached entries (H12)
+  };
+  Coverage coverage(uint64_t hash, BucketId bucket, std::string_view key) const;
+  // Has no effect if the key is not cached. put() and update() keep the flag of a cached key.
+  void set_compared(uint64_t hash, BucketId bucket, std::string_view key, bool is_compared);
   // Prefetches the index memory that find() reads first.
   void prefetch(uint64_t hash) const { index_->prefetch(hash); }
 
@@ -87,7 +94,8 @@ class KeyCache {
     BucketId bucket = 0;
     uint32_t bytes = 0;  // memory usage; 0: the slot is free
     uint32_t key_bytes = 0;
-    bool is_referenced = false;       // hit since the CLOCK hand last passed
+    bool is_referenced = false;  // hit since the CLOCK hand last passed
+    bool is_compared = false;
     std::string buffer;               // the key, followed by the packed state
     std::shared_ptr<KeyState> state;  // null if packed
 
@@ -95,7 +103,7 @@ class KeyCache {
     std::string_view packed() const {
       return {buffer.data() + key_bytes, buffer.size() - key_bytes};
     }
-    VORDB_FIELDS(Slot, hash, bucket, bytes, key_bytes, is_referenced, buffer, state)
+    VORDB_FIELDS(Slot, hash, bucket, bytes, key_bytes, is_referenced, is_compared, buffer, state)
   };
   // Scratch space for peek(). Copies, fingerprints and checkpoints ignore it.
   struct UnpackBuffer {

@@ -136,6 +136,16 @@ struct RecountTask {
   VORDB_FIELDS(RecountTask, stored_summary, state)
 };
 
+// Lists the live dots of a key for a comparison with other owners (home/key_comparer.h).
+struct CompareTask {
+  uint64_t id = 0;
+  NodeNumber requester = 0;          // 0: this vnode
+  std::vector<std::string> members;  // subkeys, sorted and unique
+  uint32_t limit = 0;                // all members are listed if the key has at most this many
+  Hlc hlc;                           // entries that may be collected by this time are omitted
+  VORDB_FIELDS(CompareTask, id, requester, members, limit, hlc)
+};
+
 // Tasks on the same key are serialized.
 struct KeyTask {
   // Returns a task with the key and its hash set. The caller sets `action`.
@@ -146,13 +156,16 @@ struct KeyTask {
   static constexpr TaskKind kKind = TaskKind::kKey;
   bool is_background() const {
     const auto* merge = std::get_if<MergeTask>(&action);
-    return merge ? merge->is_background : !std::holds_alternative<MutateTask>(action);
+    if (merge) return merge->is_background;
+    return !std::holds_alternative<MutateTask>(action) &&
+           !std::holds_alternative<CompareTask>(action);
   }
 
   BucketId bucket = 0;
   uint64_t hash = 0;
   std::string key;
-  std::variant<MutateTask, MergeTask, SweepTask, StripTask, RepairTask, RecountTask> action;
+  std::variant<MutateTask, MergeTask, SweepTask, StripTask, RepairTask, RecountTask, CompareTask>
+      action;
   KeyLoadState load;
   VORDB_FIELDS(KeyTask, bucket, hash, key, action, load)
 };

@@ -306,6 +306,7 @@ std::optional<ClientError> Writer::execution_error(const KeyTask& task, const Bu
   const KeyMutation& mutation = mutate.mutation;
   if (!bucket) return missing_bucket_error(task.bucket);
   if (vnode.is_corrupt()) return corrupt_partition();
+  if (mutation.quorums.is_disputed) return disputed_copy();
   if (!task.load.status.ok()) return read_failed();
   if (has_timed_out(mutate)) {
     return rejected(ErrorCode::kUnavailable,
@@ -502,7 +503,7 @@ TaskStatus Writer::reject(const MutateTask& mutate, ClientError error) {
   if (mutation.home_role != HomeRole::kNone && mutation.from == 0 &&
       !(vnode.is_sole_owner() && turn.configuration.bucket(mutation.bucket))) {
     reply.mutation = Box<KeyMutation>(KeyMutation(mutation));
-    reply.mutation->quorums.is_covered = false;
+    reply.mutation->quorums.is_covered = reply.mutation->quorums.is_disputed = false;
   }
   reply_to(mutation, std::move(reply));
   return TaskStatus::kFinished;

@@ -81,7 +81,7 @@ TEST_CASE("swarm: fresh seeds of the chaos scenarios pass" * doctest::test_suite
 }
 
 TEST_CASE("swarm: the Redis scenarios pass" * doctest::test_suite("long")) {
-  for (const char* scenario : {"redis", "job-queue", "fenced"})
+  for (const char* scenario : {"redis", "job-queue", "fenced", "lost-records"})
     check_passes("--jobs 2 --seeds 1..6", scenario);
 }
 

@@ -712,8 +712,9 @@ void RedisLoad::record_key_loss(const StoredKey& key, KeyLoss loss, Findings& fi
     return key.bucket == redis::database_name(int(database)) && key.key == redis::stored_key(name);
   };
   contended_keys_.retire_if(is_affected, findings);
-  fenced_keys_.retire_if(
-      [&](const std::string& name) { return is_affected(kStrictDatabase, name); });
+  fenced_keys_.retire_if([&](const std::string& name) {
+    return loss != KeyLoss::kDamaged && is_affected(kStrictDatabase, name);
+  });
   for (size_t database = 0; database <= kCheckedDatabases && loss == KeyLoss::kUnknown;
        ++database) {
     for (const char letter : kSharedKeyLetters) {

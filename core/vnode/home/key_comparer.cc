@@ -1,0 +1,305 @@
+#include "core/vnode/home/key_comparer.h"
+
+#include <algorithm>
+#include <span>
+
+#include "core/base/sort_unique.h"
+#include "core/env/marks.h"
+#include "core/env/vnode_knobs.h"
+#include "core/storage/codec.h"
+#include "core/vnode/common/key_loader.h"
+#include "proto/peer.pb.h"
+
+namespace vordb::vnode {
+
+namespace {
+
+// A key is compared as a whole if it has at most this many members: the first limit applies if it
+// is cached or scanned anyway, and the second if it is used for the first time.
+constexpr uint32_t kMaxScannedMembers = 1000;
+constexpr uint32_t kMaxPrefetchedMembers = 128;
+constexpr uint64_t kMaxCopiedBytes = 16 << 20;
+constexpr uint64_t kFirstComparisonRetryUs = 50'000;
+
+// The number of members up to which a comparison covers the whole key.
+uint32_t whole_key_limit(const Selection& selection, const KeyCache::Coverage& cached) {
+  if (cached.has_all_members) return kMaxScannedMembers;
+  const uint32_t limit =
+      cached.is_compared || selection.is_header_only() ? 0 : kMaxPrefetchedMembers;
+  if (selection.scan == MemberScan::kNone || selection.scan == MemberScan::kSample) return limit;
+  return selection.limit == 0 ? kMaxScannedMembers
+                              : std::clamp(selection.limit, limit, kMaxScannedMembers);
+}
+
+CompareTask& action_of(KeyTask& task) { return std::get<CompareTask>(task.action); }
+
+}  // namespace
+
+// ---- the executing owner
+
+uint64_t KeyComparer::begin(const KeyRead& read) {
+  return begin(read, [&](const Bucket& bucket) {
+    return types::data_type(bucket).plan_read(types::ReadQuery::of(read), turn.env.random);
+  });
+}
+
+uint64_t KeyComparer::begin(const KeyMutation& mutation) {
+  return begin(mutation, [&](const Bucket& bucket) {
+    const types::DataType& type = types::data_type(bucket);
+    types::LoadPlan plan = type.plan_write(mutation, {.bucket = bucket,
+                                                      .resume_after = std::nullopt,
+                                                      .allows_blind_writes = true,
+                                                      .random = turn.env.random});
+    // A script finds its members as it runs.
+    plan.selection.has_ranges |= type.traits(mutation, bucket).may_expand;
+    return plan;
+  });
+}
+
+template <typename Request, typename Plan>
+uint64_t KeyComparer::begin(const Request& request, const Plan& plan) {
+  const Bucket* bucket = turn.configuration.bucket(request.bucket);
+  if (request.quorums.read < 2 || !bucket || !type_of(bucket).accepts(request.operation) ||
+      turn.env.knobs.vnode.comparison_wait_us == 0)
+    return 0;
+  const KeyCache::Coverage cached =
+      turn.cache.coverage(request.key_hash, request.bucket, request.key);
+  if (cached.is_compared && cached.has_all_members) return 0;
+  Selection selection = plan(*bucket).selection;
+  const uint32_t limit = whole_key_limit(selection, cached);
+  if (selection.is_blind_write || (cached.is_compared && selection.members.empty() && limit == 0))
+    return 0;
+
+  if (state_.last_id_ == 0) state_.last_id_ = new_session_id() / 2;
+  const uint64_t id = ++state_.last_id_;
+  Comparison& comparison = state_.comparisons_[id];
+  comparison.task = {
+      request.bucket, request.key_hash, request.key,
+      CompareTask{.id = id, .members = std::move(selection.members), .limit = limit}};
+  comparison.quorum = request.quorums.read;
+  comparison.since_us = turn.env.clock.monotonic_us();
+  begin_round(comparison);
+  return id;
+}
+
+void KeyComparer::begin_round(Comparison& comparison) {
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  comparison.retry_us = now_us + std::max(kFirstComparisonRetryUs, now_us - comparison.since_us);
+  ++comparison.rounds;
+  CompareTask& action = action_of(comparison.task);
+  action.hlc = vnode.time.at(turn.env.clock.now());
+  pb::PeerMessage message;
+  pb::CompareRequest* request = message.mutable_compare_request();
+  request->set_id(action.id);
+  request->set_bucket_id(comparison.task.bucket);
+  request->set_key(comparison.task.key);
+  request->mutable_members()->Assign(action.members.begin(), action.members.end());
+  request->set_limit(action.limit);
+  request->set_hlc(action.hlc.word);
+  send(std::span(vnode.roles.receivers).first(vnode.roles.site_receivers), message);
+  vnode.tasks.start(KeyTask(comparison.task));
+}
+
+KeyComparer::Comparison* KeyComparer::find_pending(uint64_t id) {
+  const auto found = state_.comparisons_.find(id);
+  return found == state_.comparisons_.end() || found->second.has_passed ? nullptr : &found->second;
+}
+
+void KeyComparer::receive(const pb::CompareResponse& response, NodeNumber from) {
+  Comparison* comparison = find_pending(response.id());
+  if (!comparison) return;
+  ComparisonState::Peer& peer = comparison->peers[from];
+  if (peer.vote != Vote::kPending) return;
+  if (response.abstains()) peer.vote = Vote::kAbstention;
+  Copy& copy = peer.copy.emplace(Copy{});
+  copy.clock = clock_from_pb(response.clock());
+  copy.has_all_members = response.has_all_members();
+  for (const pb::CompareResponse::NamedDot& live : response.dots())
+    (live.is_scanned() ? copy.scanned : copy.named).emplace(live.name(), from_pb(live.dot()));
+  count_votes(*comparison);
+}
+
+// Keeps those of the earlier suspects, if any, that are still suspect.
+void KeyComparer::narrow(std::optional<ComparisonState::Suspects>& suspects, const Copy& holder,
+                         const Copy& other) {
+  std::vector<ComparisonState::LiveDot> found;
+  for (const auto dots : {&Copy::named, &Copy::scanned}) {
+    if (dots == &Copy::scanned && !(holder.has_all_members && other.has_all_members)) break;
+    for (const auto& [name, dot] : holder.*dots) {
+      // The other owner has the dot too, or a write that may have replaced it.
+      bool is_explained = !other.clock.contains(dot);
+      for (auto live = (other.*dots).lower_bound({name, {}});
+           live != (other.*dots).end() && live->first == name; ++live)
+        is_explained |= live->second == dot || !holder.clock.contains(live->second);
+      if (!is_explained &&
+          (!suspects || std::ranges::binary_search(suspects->dots, std::pair(name, dot))))
+        found.emplace_back(name, dot);
+    }
+  }
+  std::ranges::sort(found);
+  if (!suspects) suspects.emplace().removals = other.clock;
+  suspects->dots = std::move(found);
+}
+
+KeyComparer::Vote KeyComparer::compare(const Copy& own, ComparisonState::Peer& peer) {
+  narrow(peer.own_suspects, own, *peer.copy);
+  narrow(peer.peer_suspects, *peer.copy, own);
+  const auto is_confirmed = [](const ComparisonState::Suspects& suspects, const Copy& holder) {
+    return !suspects.dots.empty() && holder.clock.covers(suspects.removals);
+  };
+  if (is_confirmed(*peer.own_suspects, own) || is_confirmed(*peer.peer_suspects, *peer.copy))
+    return Vote::kDifferent;
+  return peer.own_suspects->dots.empty() && peer.peer_suspects->dots.empty() ? Vote::kSame
+                                                                             : Vote::kPending;
+}
+
+// An owner that lags cannot tell a loss from a removal, and must not hold up the command for long.
+void KeyComparer::count_votes(Comparison& comparison) {
+  if (!comparison.own || comparison.peers.empty()) return;
+  size_t same = 1;
+  bool has_difference = false, has_suspects = false;
+  bool is_whole_key = comparison.own->has_all_members;
+  for (auto& [node, peer] : comparison.peers) {
+    if (peer.vote == Vote::kPending) peer.vote = compare(*comparison.own, peer);
+    same += peer.vote == Vote::kSame;
+    is_whole_key &= peer.vote != Vote::kSame || peer.copy->has_all_members;
+    has_difference |= peer.vote == Vote::kDifferent;
+    has_suspects |= peer.vote == Vote::kPending;
+  }
+  vnode.needs_scrub |= has_difference;
+  if (same >= comparison.quorum) {
+    const KeyTask& task = comparison.task;
+    if (is_whole_key || !turn.cache.coverage(task.hash, task.bucket, task.key).has_all_members)
+      turn.cache.set_compared(task.hash, task.bucket, task.key, true);
+    return conclude(comparison, /*has_passed=*/true);
+  }
+  bool is_complete = !has_suspects;
+  uint64_t wait_us = turn.env.knobs.vnode.comparison_wait_us;
+  for (const NodeNumber node : std::span(vnode.roles.receivers).first(vnode.roles.site_receivers)) {
+    is_complete &= comparison.peers.contains(node) || !turn.is_available(node);
+    wait_us += 2 * round_trip_us(turn.round_trips, node);
+  }
+  if (is_complete || turn.env.clock.monotonic_us() > comparison.since_us + wait_us)
+    return conclude(comparison, /*has_passed=*/!has_difference);
+  if (has_suspects && comparison.rounds == 1) begin_round(comparison);
+}
+
+void KeyComparer::conclude(Comparison& comparison, bool has_passed) {
+  if (!has_passed) turn.env.mark(Mark::kHomeFindsDifference);
+  comparison.has_passed = has_passed;
+  state_.concluded_.push_back(action_of(comparison.task).id);
+}
+
+// poll() removes a comparison only after its request has timed out.
+std::optional<bool> KeyComparer::take_result(uint64_t id) {
+  const auto found = state_.comparisons_.find(id);
+  if (found == state_.comparisons_.end()) return true;
+  const std::optional<bool> result = found->second.has_passed;
+  if (result) state_.comparisons_.erase(found);
+  return result;
+}
+
+void KeyComparer::poll() {
+  const uint64_t now_us = turn.env.clock.monotonic_us();
+  const uint64_t timeout_us =
+      1000 * std::max(turn.options.read_quorum_timeout_ms, turn.options.write_quorum_timeout_ms);
+  for (auto next = state_.comparisons_.begin(); next != state_.comparisons_.end();) {
+    const auto current = next++;
+    Comparison& comparison = current->second;
+    if (!comparison.has_passed) count_votes(comparison);
+    if (now_us > comparison.since_us + timeout_us) {
+      state_.concluded_.push_back(current->first);
+      state_.comparisons_.erase(current);
+    } else if (!comparison.has_passed && now_us >= comparison.retry_us) {
+      begin_round(comparison);
+    }
+  }
+}
+
+// ---- copies
+
+void KeyComparer::receive(const pb::CompareRequest& request, NodeNumber from) {
+  CompareTask action{.id = request.id(),
+                     .requester = from,
+                     .members = {request.members().begin(), request.members().end()},
+                     .limit = request.limit(),
+                     .hlc = Hlc{request.hlc()}};
+  sort_unique(action.members);
+  KeyTask task = KeyTask::of(request.bucket_id(), request.key());
+  task.action = std::move(action);
+  vnode.tasks.start(std::move(task));
+}
+
+// No other task changes the key meanwhile, so the entries reflect exactly the clock at the end.
+TaskStatus KeyComparer::make_copy(KeyTask& task, ReadResult* read_result) {
+  const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  KeyLoader loader(*this);
+  if (!read_result) {
+    const bool can_vote = bucket && bucket->is_redis() && vnode.roles.is_serving() &&
+                          vnode.status.is_activated && vnode.status.is_complete &&
+                          !vnode.is_disputed(task.bucket, task.key);
+    const Selection selection{.members = action_of(task).members,
+                              .scan = MemberScan::kAllTypes,
+                              .begin = std::string(type_of(bucket).layout().header_end),
+                              .limit = action_of(task).limit};
+    loader.plan(task, can_vote ? types::LoadPlan{true, selection} : types::LoadPlan{});
+    task.load.entries.max_bytes = kMaxCopiedBytes;
+  }
+  if (loader.load(task, {read_result}) == LoadProgress::kWaiting) return TaskStatus::kWaiting;
+  std::optional<Copy> copy = copy_of(task);
+  const CompareTask& action = action_of(task);
+  if (action.requester == 0) {
+    Comparison* comparison = find_pending(action.id);
+    if (!comparison) return TaskStatus::kFinished;
+    comparison->own = std::move(copy);
+    comparison->own ? count_votes(*comparison) : conclude(*comparison, /*has_passed=*/true);
+    return TaskStatus::kFinished;
+  }
+  if (vnode.is_erased()) return TaskStatus::kFinished;
+  pb::PeerMessage message;
+  pb::CompareResponse* response = message.mutable_compare_response();
+  response->set_id(action.id);
+  response->set_abstains(!copy);
+  if (copy) {
+    to_pb(copy->clock, response->mutable_clock());
+    response->set_has_all_members(copy->has_all_members);
+    for (const auto* dots : {&copy->named, &copy->scanned}) {
+      for (const auto& [name, dot] : *dots) {
+        pb::CompareResponse::NamedDot* live = response->add_dots();
+        live->set_name(name);
+        live->set_is_scanned(dots == &copy->scanned);
+        to_pb(dot, live->mutable_dot());
+      }
+    }
+  }
+  send(action.requester, message);
+  return TaskStatus::kFinished;
+}
+
+// Omits the entries that each owner derives or collects on its own, as a scrub does.
+std::optional<KeyComparer::Copy> KeyComparer::copy_of(const KeyTask& task) const {
+  const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  const EntryLoad& load = task.load.entries;
+  if (!bucket || !is_loaded(task) || !load.has_header || load.is_too_large) return std::nullopt;
+  const types::DataType& type = types::data_type(*bucket);
+  const CompareTask& action = std::get<CompareTask>(task.action);
+  const KeyState& state = task.load.state;
+  // A scan skips expired members, and the owners' clocks differ.
+  Copy copy{
+      .clock = vnode.clock,
+      .has_all_members = load.page_end.empty() && (!state.find(crdt::kSummarySubkey) ||
+                                                   type.is_visible(state, vnode.time.last().ms()))};
+  for (const KeyEntry& e : state.entries) {
+    crdt::EntryKind kind;
+    if (!crdt::parse_kind(e.subkey, &kind) || e.entry->live.empty() ||
+        type.may_be_dropped(kind, *e.entry, state, action.hlc))
+      continue;
+    const bool is_named = !crdt::is_member(e.subkey) ||
+                          std::ranges::binary_search(action.members, types::member_of(e.subkey));
+    for (const crdt::LiveDot& live : e.entry->live)
+      (is_named ? copy.named : copy.scanned).emplace(entry_name_hash(e.subkey), live.dot);
+  }
+  return copy;
+}
+
+}  // namespace vordb::vnode
