@@ -9,9 +9,10 @@ namespace vordb {
 
 // Returns the free space below which clients may not add data. `log_bytes` is the size of the dot
 // log, which grows while another owner is unreachable. That owner may accumulate a similar backlog,
-// and neither can collect its garbage before it has stored the other's.
+// and neither can collect its garbage before it has stored the other's. A sorted set stores
+// each logged name twice more, and its purge needs space too.
 constexpr uint64_t client_reserve_bytes(uint64_t min_free_bytes, uint64_t log_bytes) {
-  return min_free_bytes + 2 * log_bytes;
+  return min_free_bytes + 4 * log_bytes;
 }
 
 constexpr FreeSpace classify_free_space(uint64_t free_bytes, uint64_t min_free_bytes,

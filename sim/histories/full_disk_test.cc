@@ -129,12 +129,12 @@ TEST_CASE("D27: sites recover after they have filled their disks with expiring m
     accepted = 0;
     for (const size_t node : {0, 1, 2}) {
       const std::string key = std::to_string(3 * i + node);
-      if (sites.redis(node, "SADD " + key + " " + std::string(kValueBytes, 'm')) == ":1\r\n")
+      if (sites.redis(node, "SADD " + key + " " + std::string(8'000, 'm')) == ":1\r\n")
         accepted += size_t{sites.redis(node, "EXPIRE " + key + " 1") == ":1\r\n"};
     }
     sites.run_with_capacity(kTickMs, kLargeCapacity);
   }
-  CHECK(sites.used_bytes(0) > 3 * kReserve);
+  CHECK(sites.used_bytes(0) > 2 * kReserve);
   sites.set_link(true);
   sites.run_with_capacity(90'000, kLargeCapacity);
   for (const size_t node : {0, 1, 2}) CHECK(sites.used_bytes(node) < 5 * kValueBytes);
