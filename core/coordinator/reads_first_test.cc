@@ -109,7 +109,8 @@ TEST_CASE("coordinator: only state-dependent mutations with W+R > N read first")
   CHECK(reads(harness.request(Op::kSetAdd, "orswot 2,2 ttl")));
   CHECK(reads(harness.request(Op::kCounterIncrement, "pn_counter 2,2 ttl")));
   CHECK_FALSE(reads(harness.request(Op::kSetAdd, "orswot 2,2")));
-  CHECK_FALSE(reads(harness.request(Op::kCounterIncrement, "pn_counter 2,2")));
+  CHECK(reads(harness.request(Op::kCounterIncrement, "pn_counter 2,2")));
+  CHECK_FALSE(reads(harness.request(Op::kCounterIncrement, "pn_counter 2,1")));
   CHECK_FALSE(reads(with_context));
   with_context.operation = Op::kDelete;
   CHECK(reads(with_context));

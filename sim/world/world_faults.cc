@@ -61,17 +61,16 @@ bool has_only_record_faults(const FaultPlan& plan) {
          0;
 }
 
-// D24 applies if every request compares two replicas. An increment builds on the record of its own
-// replica, so native counters are not covered. H12 covers Redis strings, unless other faults make
-// the owners lag.
+// D24 applies if every request compares two replicas. H12 covers Redis strings, unless other faults
+// make the owners lag.
 bool detects_damage(const Configuration& configuration, const StoredKey& key,
                     const FaultPlan& plan) {
   const Bucket* bucket = configuration.bucket(std::string_view(key.bucket));
   if (!bucket) return false;
   const BucketConfig& config = bucket->config;
-  const bool is_covered = bucket->is_redis() ? absl::StrContains(key.key, FencedOracle::kPrefix) &&
-                                                   has_only_record_faults(plan)
-                                             : config.type != BucketType::kPnCounter;
+  const bool is_covered =
+      !bucket->is_redis() ||
+      (absl::StrContains(key.key, FencedOracle::kPrefix) && has_only_record_faults(plan));
   return config.replication_n == 3 && config.write_quorum >= 2 && config.read_quorum >= 2 &&
          is_covered && config.ttl_seconds == 0;
 }
