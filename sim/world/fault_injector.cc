@@ -387,7 +387,8 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
     case FaultKind::kSlowDisk: {
       const uint64_t duration_us =
           1000 + draw_length(injection_choices(kind), 100'000, 3'000'000, 300'000);
-      return stall_disk(machine, now_us, duration_us);
+      return stall_disk(machine, now_us,
+                        draw_long_duration(injection_choices(kind), plan_, duration_us));
     }
     case FaultKind::kNoSpace: {
       using Level = SimDiskImage::SpaceLevel;

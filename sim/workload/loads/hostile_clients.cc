@@ -139,6 +139,8 @@ void HostileClients::begin(SimNode& node, const ChoiceStream& choices) {
       for (size_t left = kHoarders; left > 0; --left) open(node, bytes.substr(0, kHoardedBytes));
       return;
     case Kind::kStall:
+      attack_->never_reads = plan_.idle_timeout_ms <= kMaxAwaitedTimeoutMs &&
+                             choices.chance(Decision::kDisconnect, 500'000);
       for (size_t i = 0; i < kEchoes; ++i) bytes += read_request(protocol, echo_text(i), secret);
       for (int left = 6; left > 0; --left) open(node, bytes);
       return;
@@ -209,7 +211,8 @@ bool HostileClients::advance(FaultHost& host, const ChoiceStream& choices, uint6
       if (plan_.idle_timeout_ms > kMaxAwaitedTimeoutMs) return await_eviction();
       return await_idle_timeout(now_us);
     case Kind::kStall:
-      if (attack_->steps >= kStalledSteps) return await_echoes();
+      if (attack_->steps >= kStalledSteps)
+        return attack_->never_reads ? await_idle_timeout(now_us) : await_echoes();
       check_memory();
       return true;
     case Kind::kFlood:

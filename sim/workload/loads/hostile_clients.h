@@ -51,7 +51,8 @@ class HostileClients {
     std::list<Connection> connections = {};
     bool was_over_budget = false;
     uint64_t start_us = 0;
-    UserId user = kNoUser;  // of kEscalation
+    UserId user = kNoUser;     // of kEscalation
+    bool never_reads = false;  // of kStall
   };
 
   void begin(SimNode& node, const ChoiceStream& choices);
