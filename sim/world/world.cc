@@ -622,6 +622,7 @@ void World::on_process_exit(uint32_t index) {
 }
 
 void World::crash(uint32_t index, SimDiskImage::CrashKind kind, const char* reason) {
+  job_queue_.record_disturbance();
   Machine& machine = machines_[index];
   if (!machine.node->is_up()) return;
   trace_.note(now_us_, {EventSource::Kind::kNode, index, kNodeStop}, reason);
@@ -948,8 +949,9 @@ std::pair<Property, std::string> World::advance_probe() {
   const bool is_healthy = safe_us_ >= phase_since_us_ || has_lasting_problem();
   if (!is_healthy) return {Property::kHealthAccurate, "no restart is safe: " + restart_obstacle_};
   if (scenario_.connections.attack_per_million == 0 || has_lasting_problem()) return {};
-  // Subscribers are disconnected 2 s after a member has failed.
-  if (now_us_ < last_unhealthy_us_ + recovery_time_us(scenario_))
+  // Subscribers are disconnected 2 s after a member has failed or was removed.
+  if (now_us_ < last_unhealthy_us_ + recovery_time_us(scenario_) ||
+      now_us_ < std::min(phase_since_us_, last_membership_change_us_) + 3'000'000)
     return {Property::kHealthAccurate, "a member has just failed"};
   inspection_.start(serving_machines());
   inspection_.poll();

@@ -410,7 +410,8 @@ void World::check_site_lag(uint32_t asked, const std::string& site, uint64_t sen
   const uint64_t covered_us = minus_or_zero(sent_us, 1000 * lag_ms + tolerance_us);
   // The writes of a failed member are not expected.
   if (faults_->had_fault_since(minus_or_zero(covered_us, kProgressEveryUs)) ||
-      false_suspicion_us_ >= covered_us || clock_steps() != 0 || phase_ != Phase::kLoad)
+      sim_operator_->has_doomed_disk(asked) || false_suspicion_us_ >= covered_us ||
+      clock_steps() != 0 || phase_ != Phase::kLoad)
     return;
   for (const uint32_t source : machines_in_service()) {
     if (node(source).options().site != site ||
