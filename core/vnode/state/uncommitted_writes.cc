@@ -24,12 +24,6 @@ const SharedEntry* UncommittedWrites::find(const std::string& name) const {
   return it == entries_.end() ? nullptr : &it->second.entry;
 }
 
-std::vector<KeyEntry> UncommittedWrites::entries_of_key(BucketId bucket,
-                                                        std::string_view key) const {
-  if (entries_.empty()) return {};
-  return entries_in_name_range(key_begin(bucket, key), key_end(bucket, key));
-}
-
 bool UncommittedWrites::has_entries_of(BucketId bucket, std::string_view key) const {
   if (entries_.empty()) return false;
   const std::string begin = key_begin(bucket, key);

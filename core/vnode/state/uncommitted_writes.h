@@ -45,10 +45,8 @@ class UncommittedWrites {
   void write(const std::string& name, SharedEntry entry);
   // Returns null if the entry has no uncommitted write.
   const SharedEntry* find(const std::string& name) const;
-  // Returns the uncommitted entries of one key.
-  std::vector<KeyEntry> entries_of_key(BucketId bucket, std::string_view key) const;
   bool has_entries_of(BucketId bucket, std::string_view key) const;
-  // Like entries_of_key(), for the subkeys in [begin, end).
+  // Returns the uncommitted entries of one key whose subkeys are in [begin, end).
   std::vector<KeyEntry> entries_in(BucketId bucket, std::string_view key, std::string_view begin,
                                    std::string_view end) const;
   // Removes the entries with names (bucket, key, subkey) in [begin, end) from the overlay.

@@ -58,20 +58,19 @@ TEST_CASE("uncommitted writes: the newest change is visible until its batch is d
   CHECK(uncommitted.empty());
 }
 
-TEST_CASE(
-    "uncommitted writes: entries_of_key() returns only that key's entries, including removals") {
+TEST_CASE("uncommitted writes: entries_in() returns only that key's entries, including removals") {
   UncommittedWrites uncommitted;
   change(uncommitted, "k", "a", entry(1));
   change(uncommitted, "k", "b", std::make_shared<const Entry>());
   change(uncommitted, "kk", "a", entry(1));
-  const auto found = uncommitted.entries_of_key(kBucket, "k");
+  const auto found = uncommitted.entries_in(kBucket, "k", "", "\xff");
   REQUIRE(found.size() == 2);
   CHECK(found[0].subkey == "a");
   CHECK(found[1].entry->is_empty());
-  CHECK(uncommitted.entries_of_key(kBucket, "none").empty());
+  CHECK(uncommitted.entries_in(kBucket, "none", "", "\xff").empty());
   uncommitted.erase(vordb::vnode::key_begin(kBucket, "k"), vordb::vnode::key_end(kBucket, "k"));
-  CHECK(uncommitted.entries_of_key(kBucket, "k").empty());
-  CHECK(uncommitted.entries_of_key(kBucket, "kk").size() == 1);
+  CHECK(uncommitted.entries_in(kBucket, "k", "", "\xff").empty());
+  CHECK(uncommitted.entries_in(kBucket, "kk", "", "\xff").size() == 1);
 }
 
 TEST_CASE("uncommitted writes: a stored result is visible until it is durable") {
