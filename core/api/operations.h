@@ -96,7 +96,7 @@ inline constexpr OperationRow kOperationTable[] = {
     {Operation::kPut, "put", Permission::kWrite, true, true, BucketType::kLww, nullptr, "put",
      "Write a register"},
     {Operation::kGet, "get", Permission::kRead, true, false, BucketType::kLww, nullptr, "get",
-     "Read a key of any bucket type"},
+     "Read a register, set or counter"},
     {Operation::kDelete, "delete", Permission::kWrite, true, true, BucketType::kLww, nullptr,
      "delete", "Delete a register, set or counter"},
     {Operation::kSetAdd, "set_add", Permission::kWrite, true, true, BucketType::kOrswot, "add",
