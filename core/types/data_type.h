@@ -101,13 +101,11 @@ struct Stamp {
 // the disk. It must then not be called again, and Edit::next_run must be set.
 using MemberLoader = absl::FunctionRef<bool(const std::string& member)>;
 
-// The position of the owner that executes a mutation. It determines whether a deletion may hide the
-// members of a large key at once (R12).
-enum class Executor : uint8_t {
-  kOther,
-  kSoleOwner,      // no other node stores the key
-  kConnectedHome,  // it executes all commands on the key, and reaches all owners
-  kSubstitute,     // it replaces such a home, whose last mutations it may lack
+// What the executing owner knows about tombstones that hide the members of a large key (R12).
+struct TombstonePolicy {
+  bool is_sole_owner = false;  // no other node stores the key
+  bool may_hide = false;       // an owner that replaces this one would guard against its tombstones
+  Hlc unseen_before;  // it may lack another home's tombstones from before this time; 0: none
 };
 
 // The inputs of DataType::apply().
@@ -116,7 +114,7 @@ struct WriteContext {
   Stamp stamp;
   const std::optional<std::string>& resume_after;  // Edit::resume_after of the previous step
   bool has_earlier_edits;                          // an earlier step has changed the key
-  Executor executor;
+  TombstonePolicy tombstones;
   uint64_t seed;  // LoadPlan::seed
 
   // Set if another owner may be extending the TTL of a key that has expired here. Only expiration
@@ -198,6 +196,10 @@ class DataType {
   // Whether the key exists and has not expired, as for a listing of keys. `state` needs the header
   // and, if the type has members but no summaries, one member that is not removed, if any.
   virtual bool is_visible(const KeyState& state, uint64_t now_ms) const = 0;
+
+  // Returns the number of live writes of members according to the summary, or 0 if there is none.
+  // Owners with the same entries agree on it.
+  virtual uint64_t count_members(const KeyState& /*header*/) const { return 0; }
 
   // ---- mutations, on the owner that executes them. The deletion of a large key takes several
   // steps, each of which calls plan_write() and apply().

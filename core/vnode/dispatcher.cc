@@ -87,8 +87,11 @@ void Dispatcher::execute(std::vector<GatedRequest>&& requests) {
       reader().begin(std::move(*read));
     } else if (auto* list = std::get_if<KeyList>(&request)) {
       lister().begin(std::move(*list));
+    } else if (KeyTask& task = *std::get<Box<KeyTask>>(request);
+               std::get<MutateTask>(task.action).has_compared_ranges) {
+      run_key_tasks(task, /*read_result=*/nullptr);  // it holds the latch
     } else {
-      vnode.tasks.start(std::move(*std::get<Box<KeyTask>>(request)));
+      vnode.tasks.start(std::move(task));
     }
   }
 }

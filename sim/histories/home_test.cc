@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -65,6 +66,13 @@ struct Cluster {
   }
   std::string run(size_t node, const std::string& command) {
     return await(harness.submit(node, redis_request(command)));
+  }
+  // Pushes 11,000 elements.
+  void fill_list() {
+    std::string push = "RPUSH k";
+    for (int i = 0; i < 1000; ++i) push += " old";
+    for (int i = 0; i < 11; ++i) run(a, push);
+    harness.run_for(3'000);
   }
   // Starts a handover, and returns a function that tells whether the node may exit.
   auto stop(size_t node) {
@@ -144,16 +152,12 @@ TEST_CASE_FIXTURE(Cluster, "H2: a restarted home does not execute while it lacks
 }
 
 TEST_CASE_FIXTURE(Cluster, "R12: a large deletion takes one step, and hides no later fallback") {
-  std::string push = "RPUSH k";
-  for (int i = 0; i < 1000; ++i) push += " old";
-  for (int i = 0; i < 11; ++i) run(a, push);
-  harness.run_for(3'000);
+  fill_list();
   harness.drop_data_from(a);
   harness.sent_messages.clear();
   CHECK(run(a, "DEL k") == ":1\r\n");
   CHECK(run(a, "EXISTS k") == ":0\r\n");
-  const auto has_delta = [](const pb::PeerMessage& m) { return m.has_delta(); };
-  CHECK(last_message(a, b, has_delta).ByteSizeLong() < 500);
+  CHECK(last_message(a, b, std::mem_fn(&pb::PeerMessage::has_delta)).ByteSizeLong() < 500);
   harness.stop(a);
   harness.run_for(6'000);
   CHECK(run(b, "RPUSH k new") == ":11001\r\n");
@@ -476,6 +480,17 @@ TEST_CASE_FIXTURE(FencedCluster, "H11: a deposed home withholds its pending repl
   harness.link_filter = nullptr;
   CHECK(await(first) != "+OK\r\n");
   CHECK(harness.reply(first)->error.outcome == Outcome::kUnknown);
+}
+
+TEST_CASE_FIXTURE(FencedCluster, "R12: a deposed home's large deletion hides no later push") {
+  fill_list();
+  depose_after("DEL k");
+  for (int i = 0; i < 10; ++i) run(b, "LPOP k 1000");
+  run(b, "LPOP k 999");
+  CHECK(run(b, "RPUSH k new") == ":2\r\n");
+  harness.link_filter = nullptr;
+  harness.run_for(15'000);
+  CHECK(run(a, "LRANGE k 0 -1") == "*1\r\n$3\r\nnew\r\n");
 }
 
 TEST_CASE_FIXTURE(FencedCluster, "H11: a deposed home's write loses although its clock is ahead") {

@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "absl/strings/str_replace.h"
 #include "core/cluster/config/ring.h"
 #include "core/coordinator/state/routing.h"
 #include "core/storage/codec.h"
@@ -47,6 +48,16 @@ size_t home_of(Sites& c, std::string_view name) {
   const PlacementId placement =
       coordinator::placement_of(bucket, key, cluster::ring_hash(bucket.id, key), configuration);
   return configuration.home(placement, configuration.site_of(1)).node - 1;
+}
+
+// Runs a command on the key `key`, and repeats it while its replicas differ.
+std::string run_until_repaired(Sites& c, const std::string& command) {
+  ClientRequest request = Sites::redis_request(command);
+  request.key = redis::stored_key("key");
+  ClientReply reply = c.run(0, request);
+  for (int retry = 0; retry < 5 && reply.error.code == ErrorCode::kCorrupt; ++retry)
+    reply = c.run(0, request);
+  return reply.value;
 }
 
 uint64_t total(Sites& c, uint64_t ShardStats::*stat) {
@@ -148,13 +159,68 @@ TEST_CASE("H12: a home does not build on a record that its disk has lost or reve
     c.run_for(3'000);
     tamper(c, home, each.part, earlier);
     REQUIRE(home_of(c, "key") == home);
-    ClientRequest request = Sites::redis_request(each.command);
-    request.key = redis::stored_key("key");
-    ClientReply reply = c.run(0, request);
-    for (int retry = 0; retry < 5 && reply.error.code == ErrorCode::kCorrupt; ++retry)
-      reply = c.run(0, request);
-    CHECK(reply.value.substr(0, each.reply.size()) == each.reply);
+    CHECK(run_until_repaired(c, each.command).substr(0, each.reply.size()) == each.reply);
   }
+}
+
+TEST_CASE("H12: a home does not build on a lost summary, member or row of a large key") {
+  const auto run = [](const std::string& fill, const std::string& command, char tag,
+                      const std::string& part) {
+    Sites c("aaa");
+    c.create_database(/*quorum=*/2);
+    const size_t home = home_of(c, "key");
+    for (int i = 0; i < 1200; ++i)
+      c.submit(0,
+               Sites::redis_request(absl::StrReplaceAll(fill, {{"#", std::to_string(1000 + i)}})));
+    c.run_for(5'000);
+    MemoryDisk::Records kept = entries_of(c, home, "key");
+    REQUIRE(std::erase_if(kept, [&](const auto& record) {
+              const std::string& name = record.first.second;
+              return name[name.find("key") + 3] == tag &&
+                     (name + record.second).find(part) != std::string::npos;
+            }) == 1);
+    tamper(c, home, "key", kept);
+    return run_until_repaired(c, command);
+  };
+  CHECK(run("SADD key #", "SETNX key x", crdt::kSummarySubkey[0], "") == ":0\r\n");
+  CHECK(run("HSET key f# 5", "EVAL return(redis.call('hincrby',KEYS[1],'f'..1500,1)) 1 key",
+            crdt::kHashFieldTag, "f1500") == ":6\r\n");
+  CHECK(run("ZADD key # m#", "ZPOPMIN key", crdt::kScoreIndexTag, "m1000")
+            .starts_with("*2\r\n$5\r\nm1000"));
+  CHECK(run("RPUSH key e#", "LPOP key", crdt::kListElementTag, "e1000") == "$5\r\ne1000\r\n");
+}
+
+TEST_CASE("D21: a scrub corrects the summary of a key that fills several pages") {
+  Sites c("aaa");
+  c.create_database();
+  const size_t home = home_of(c, "key");
+  MemoryDisk::Records summary;
+  for (int i = 0; i < 1500; ++i) {
+    c.redis(0, "SADD key " + std::to_string(i));
+    if (i == 1400) summary = entries_of(c, home, "key\x02");
+  }
+  c.run_for(3'000);
+  tamper(c, home, "key\x02", summary);
+  REQUIRE(c.redis(0, "SCARD key") == ":1401\r\n");
+  c.start_scrub((home + 1) % 3);
+  c.run_for(30'000);
+  CHECK(c.redis(0, "SCARD key") == ":1500\r\n");
+}
+
+TEST_CASE("D24: a counter update does not build on reverted totals") {
+  Sites c("aaa");
+  c.create_bucket({"strict", BucketType::kPnCounter, 0, 3, 2, 2});
+  ClientRequest increment = make_request(Operation::kCounterIncrement, "counter", "strict");
+  increment.amount = 5;
+  c.run(0, increment);
+  const MemoryDisk::Records earlier = entries_of(c, 0, "counter");
+  c.run(0, increment);
+  c.run_for(3'000);
+  tamper(c, 0, "counter", earlier);
+  c.run_for(10'000);
+  REQUIRE(c.succeeds(0, increment));
+  c.run_for(20'000);
+  CHECK(c.run(1, make_request(Operation::kGet, "counter", "strict")).counter == 15);
 }
 
 TEST_CASE("H12: a key fails while its home has a deleted member, until a scrub removes it") {

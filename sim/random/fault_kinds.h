@@ -153,7 +153,8 @@ struct FaultPlan {
   // Swarm testing: each fault kind, knob randomization, and the fault points as a whole are
   // independently disabled in half of the runs.
   bool swarm = true;
-  // The fraction of network faults, pauses and restarts that take up to `long_fault_ms`.
+  // The fraction of network faults, pauses, disk stalls and restarts that take up to
+  // `long_fault_ms`.
   uint32_t long_fault_per_million = 0;
   uint64_t long_fault_ms = 20'000;
   VORDB_FIELDS(FaultPlan, every_ms, targeted_crash_per_million, max_random_knobs,

@@ -69,25 +69,37 @@ Edit to_edit(KeyEditor& editor) {
   return edit;
 }
 
-// R12: a home hides more members than the first number at once. Its substitute starts a new
-// instance at the second, because it may remove members before it adds any.
+// The limits of R12. A substitute must have room for a new instance even if it still sees one that
+// the home had emptied. Without a fence, small keys keep the usual merge rules.
 constexpr uint64_t kMaxRemovedMembers = 10'000;
 constexpr uint64_t kMaxUnguardedMembers = 100;
+constexpr ptrdiff_t kMaxHiddenInstances = 2;
+constexpr ptrdiff_t kMaxGuardedInstances = 3;
 
-// Returns the number of members, or 0 if they belong to several instances.
-uint64_t single_instance_size(const KeyState& header, uint64_t now_ms) {
-  const KeyView key(header, now_ms);
-  const auto is_visible = [&](const auto& row) { return !key.is_obsolete(row.type, row.instance); };
-  return std::ranges::count_if(key.summary().rows, is_visible) == 1 ? key.size() : 0;
+ptrdiff_t count_instances(const KeyView& key) {
+  return std::ranges::count_if(key.summary().rows, [&](const redis::Summary::Row& row) {
+    return !key.is_obsolete(row.type, row.instance);
+  });
 }
 
 // Whether a deletion writes a tombstone that hides all members, instead of removing them page by
 // page. A program that also lists members is excluded, because they are not all loaded.
 bool uses_tombstone(const Program& program, const LoadedKey& key, const WriteContext& context) {
   if (!key.has_more() || program.lists_members()) return false;
-  return context.executor == Executor::kSoleOwner ||
-         (context.executor == Executor::kConnectedHome && !context.resume_after &&
-          single_instance_size(key.state, context.stamp.hlc.ms()) > kMaxRemovedMembers);
+  if (context.tombstones.is_sole_owner) return true;
+  const KeyView view(key.state, context.stamp.hlc.ms());
+  return context.tombstones.may_hide && !context.resume_after && view.size() > kMaxRemovedMembers &&
+         count_instances(view) <= kMaxHiddenInstances;
+}
+
+// Whether a tombstone that this owner lacks could hide the members that the mutation adds.
+bool needs_new_instance(const KeyMutation& mutation, const KeyState& header,
+                        const WriteContext& context) {
+  if (context.tombstones.unseen_before == Hlc{}) return false;
+  const KeyView view(header, context.stamp.hlc.ms());
+  return view.size() > (mutation.quorums.write != 0 ? 0 : kMaxUnguardedMembers) &&
+         view.instance() < context.tombstones.unseen_before &&
+         count_instances(view) <= kMaxGuardedInstances;
 }
 
 // Whether the names of the changed members are too long for the log record of one dot.
@@ -257,6 +269,13 @@ class RedisType final : public DataType {
     return KeyView(header, now_ms).exists();
   }
 
+  uint64_t count_members(const KeyState& header) const override {
+    uint64_t members = 0;
+    for (const redis::Summary::Row& row : redis::Summary::stored_in(header).rows)
+      members += row.dots;
+    return members;
+  }
+
   // ---- mutations
 
   MutationTraits traits(const KeyMutation& mutation, const Bucket&) const override {
@@ -301,9 +320,7 @@ class RedisType final : public DataType {
     KeyEditor editor(key.state);
     KeyWriter writer(editor, clock, dot, hlc, are_predecessors_sealed);
     if (has_tombstone) writer.delete_with_tombstones();
-    if (context.executor == Executor::kSubstitute &&
-        single_instance_size(key.state, hlc.ms()) > kMaxUnguardedMembers)
-      writer.avoid_earlier_instances();
+    if (needs_new_instance(mutation, key.state, context)) writer.avoid_earlier_instances();
     if (context.certain_expiry_time)
       writer.limit_cutoff(*context.certain_expiry_time, /*may_purge=*/!context.is_purged);
     Edit edit;

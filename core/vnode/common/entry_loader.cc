@@ -115,6 +115,7 @@ bool EntryLoader::try_select_member(const std::string& member) {
   std::vector<std::string>& members = load_.selection.members;
   members.insert(std::ranges::lower_bound(members, member), member);
   load_.fetches = std::move(fetches);
+  if (load_.recording != EntryLoad::Recording::kNone) load_.recording = EntryLoad::Recording::kAll;
   load_.may_cache_members = false;  // the running mutation may have changed the loaded entries
   load_.stage = EntryLoad::Stage::kMembers;
   return true;
@@ -387,6 +388,8 @@ void EntryLoader::consume(const ReadResult& result) {
       load_.bytes += record.key.size() + record.value.size();
   }
   const bool is_truncated = result.more && !load_.fetches.back().end.empty() && !entries.empty();
+  if (load_.recording != EntryLoad::Recording::kNone && load_.stage == EntryLoad::Stage::kMembers)
+    record_range(is_truncated ? std::string_view(entries.back().subkey) : "");
   if (load_.status.ok() && reads_run()) {
     add_run(std::move(entries), result.more);
   } else if (load_.status.ok() && load_.fetches.back().is_ordered) {
@@ -398,6 +401,18 @@ void EntryLoader::consume(const ReadResult& result) {
   }
   load_.is_too_large = load_.bytes > load_.max_bytes;
   if (!load_.status.ok() || load_.is_too_large) load_.stage = EntryLoad::Stage::kDone;
+}
+
+// A sample is drawn again in each run.
+void EntryLoader::record_range(std::string_view last_subkey) {
+  const Fetch& fetch = load_.fetches.back();
+  if (fetch.is_sample() || (load_.recording == EntryLoad::Recording::kScans &&
+                            std::ranges::binary_search(load_.selection.members, fetch.begin)))
+    return;
+  SubkeyRange range{fetch.begin, fetch.end.empty() ? fetch.begin + '\0' : fetch.end};
+  if (!last_subkey.empty() && fetch.is_reverse) range.begin = last_subkey;
+  if (!last_subkey.empty() && !fetch.is_reverse) range.end = std::string(last_subkey) + '\0';
+  load_.recorded_ranges.push_back(std::move(range));
 }
 
 void EntryLoader::add_entries(std::vector<KeyEntry>&& stored, bool is_truncated) {

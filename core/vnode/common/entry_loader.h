@@ -68,6 +68,8 @@ class EntryLoader : Component {
 
   bool try_fetch_from_memory();
   uint32_t record_limit() const;
+  // Records the range of a disk read that has stopped at `last_subkey`, unless that is empty.
+  void record_range(std::string_view last_subkey);
   // Adds the result of one read. `is_truncated` means that the fetch's range has more entries.
   void add_entries(std::vector<KeyEntry>&& stored, bool is_truncated);
   // Plans the rest of a range after a read that found `members` members. `last_subkey` is empty if

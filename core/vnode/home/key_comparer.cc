@@ -19,6 +19,7 @@ namespace {
 constexpr uint32_t kMaxScannedMembers = 1000;
 constexpr uint32_t kMaxPrefetchedMembers = 128;
 constexpr uint64_t kMaxCopiedBytes = 16 << 20;
+constexpr uint32_t kImmediateRounds = 3;
 constexpr uint64_t kFirstComparisonRetryUs = 50'000;
 
 // The number of members up to which a comparison covers the whole key.
@@ -70,16 +71,37 @@ uint64_t KeyComparer::begin(const Request& request, const Plan& plan) {
   if (selection.is_blind_write || (cached.is_compared && selection.members.empty() && limit == 0))
     return 0;
 
-  if (state_.last_id_ == 0) state_.last_id_ = new_session_id() / 2;
-  const uint64_t id = ++state_.last_id_;
-  Comparison& comparison = state_.comparisons_[id];
-  comparison.task = {
-      request.bucket, request.key_hash, request.key,
-      CompareTask{.id = id, .members = std::move(selection.members), .limit = limit}};
-  comparison.quorum = request.quorums.read;
-  comparison.since_us = turn.env.clock.monotonic_us();
+  Comparison& comparison =
+      add({request.bucket, request.key_hash, request.key,
+           CompareTask{.members = std::move(selection.members), .limit = limit}},
+          request.quorums.read);
+  comparison.compares_summaries = !cached.is_compared;
   begin_round(comparison);
-  return id;
+  return state_.last_id_;
+}
+
+// The entries cannot change, so one copy serves all rounds.
+uint64_t KeyComparer::begin_latched(KeyTask& task) {
+  MutateTask& mutate = std::get<MutateTask>(task.action);
+  mutate.has_compared_ranges = true;
+  Comparison& comparison = add(
+      {task.bucket, task.hash, task.key,
+       CompareTask{.ranges = std::exchange(mutate.uncompared_ranges, {}), .shares_latch = true}},
+      mutate.mutation.quorums.read);
+  begin_round(comparison);
+  KeyTask copy = comparison.task;
+  make_copy(copy, /*read_result=*/nullptr);
+  return state_.last_id_;
+}
+
+KeyComparer::Comparison& KeyComparer::add(KeyTask&& task, uint8_t quorum) {
+  if (state_.last_id_ == 0) state_.last_id_ = new_session_id() / 2;
+  action_of(task).id = ++state_.last_id_;
+  Comparison& comparison = state_.comparisons_[state_.last_id_];
+  comparison.task = std::move(task);
+  comparison.quorum = quorum;
+  comparison.since_us = turn.env.clock.monotonic_us();
+  return comparison;
 }
 
 void KeyComparer::begin_round(Comparison& comparison) {
@@ -87,7 +109,8 @@ void KeyComparer::begin_round(Comparison& comparison) {
   comparison.retry_us = now_us + std::max(kFirstComparisonRetryUs, now_us - comparison.since_us);
   ++comparison.rounds;
   CompareTask& action = action_of(comparison.task);
-  action.hlc = vnode.time.at(turn.env.clock.now());
+  if (comparison.rounds == 1 || !action.shares_latch)
+    action.hlc = vnode.time.at(turn.env.clock.now());
   pb::PeerMessage message;
   pb::CompareRequest* request = message.mutable_compare_request();
   request->set_id(action.id);
@@ -96,8 +119,12 @@ void KeyComparer::begin_round(Comparison& comparison) {
   request->mutable_members()->Assign(action.members.begin(), action.members.end());
   request->set_limit(action.limit);
   request->set_hlc(action.hlc.word);
+  for (const SubkeyRange& range : action.ranges) {
+    request->add_range_bounds(range.begin);
+    request->add_range_bounds(range.end);
+  }
   send(std::span(vnode.roles.receivers).first(vnode.roles.site_receivers), message);
-  vnode.tasks.start(KeyTask(comparison.task));
+  if (!action.shares_latch) vnode.tasks.start(KeyTask(comparison.task));
 }
 
 KeyComparer::Comparison* KeyComparer::find_pending(uint64_t id) {
@@ -110,10 +137,12 @@ void KeyComparer::receive(const pb::CompareResponse& response, NodeNumber from) 
   if (!comparison) return;
   ComparisonState::Peer& peer = comparison->peers[from];
   if (peer.vote != Vote::kPending) return;
+  ++peer.responses;
   if (response.abstains()) peer.vote = Vote::kAbstention;
   Copy& copy = peer.copy.emplace(Copy{});
   copy.clock = clock_from_pb(response.clock());
   copy.has_all_members = response.has_all_members();
+  copy.member_count = response.member_count();
   for (const pb::CompareResponse::NamedDot& live : response.dots())
     (live.is_scanned() ? copy.scanned : copy.named).emplace(live.name(), from_pb(live.dot()));
   count_votes(*comparison);
@@ -127,7 +156,7 @@ void KeyComparer::narrow(std::optional<ComparisonState::Suspects>& suspects, con
     if (dots == &Copy::scanned && !(holder.has_all_members && other.has_all_members)) break;
     for (const auto& [name, dot] : holder.*dots) {
       // The other owner has the dot too, or a write that may have replaced it.
-      bool is_explained = !other.clock.contains(dot);
+      bool is_explained = !other.clock.contains(dot) || other.uncommitted.contains(name);
       for (auto live = (other.*dots).lower_bound({name, {}});
            live != (other.*dots).end() && live->first == name; ++live)
         is_explained |= live->second == dot || !holder.clock.contains(live->second);
@@ -141,7 +170,8 @@ void KeyComparer::narrow(std::optional<ComparisonState::Suspects>& suspects, con
   suspects->dots = std::move(found);
 }
 
-KeyComparer::Vote KeyComparer::compare(const Copy& own, ComparisonState::Peer& peer) {
+KeyComparer::Vote KeyComparer::compare(const Comparison& comparison, ComparisonState::Peer& peer) {
+  const Copy& own = *comparison.own;
   narrow(peer.own_suspects, own, *peer.copy);
   narrow(peer.peer_suspects, *peer.copy, own);
   const auto is_confirmed = [](const ComparisonState::Suspects& suspects, const Copy& holder) {
@@ -149,27 +179,36 @@ KeyComparer::Vote KeyComparer::compare(const Copy& own, ComparisonState::Peer& p
   };
   if (is_confirmed(*peer.own_suspects, own) || is_confirmed(*peer.peer_suspects, *peer.copy))
     return Vote::kDifferent;
-  return peer.own_suspects->dots.empty() && peer.peer_suspects->dots.empty() ? Vote::kSame
-                                                                             : Vote::kPending;
+  if (!peer.own_suspects->dots.empty() || !peer.peer_suspects->dots.empty()) return Vote::kPending;
+  if (!comparison.compares_summaries || own.member_count == peer.copy->member_count)
+    return Vote::kSame;
+  // Counts have no dots, so a difference is certain only if the clocks are equal.
+  if (own.clock.covers(peer.copy->clock) && peer.copy->clock.covers(own.clock))
+    return Vote::kDifferent;
+  return peer.responses < kImmediateRounds ? Vote::kPending : Vote::kSame;
 }
 
 // An owner that lags cannot tell a loss from a removal, and must not hold up the command for long.
 void KeyComparer::count_votes(Comparison& comparison) {
   if (!comparison.own || comparison.peers.empty()) return;
+  const bool is_latched = action_of(comparison.task).shares_latch;
+  if (is_latched) comparison.own->clock = vnode.clock;
   size_t same = 1;
-  bool has_difference = false, has_suspects = false;
+  bool has_difference = false, has_suspects = false, needs_round = false;
   bool is_whole_key = comparison.own->has_all_members;
   for (auto& [node, peer] : comparison.peers) {
-    if (peer.vote == Vote::kPending) peer.vote = compare(*comparison.own, peer);
+    if (peer.vote == Vote::kPending) peer.vote = compare(comparison, peer);
     same += peer.vote == Vote::kSame;
     is_whole_key &= peer.vote != Vote::kSame || peer.copy->has_all_members;
     has_difference |= peer.vote == Vote::kDifferent;
     has_suspects |= peer.vote == Vote::kPending;
+    needs_round |= peer.vote == Vote::kPending && peer.responses >= comparison.rounds;
   }
   vnode.needs_scrub |= has_difference;
   if (same >= comparison.quorum) {
     const KeyTask& task = comparison.task;
-    if (is_whole_key || !turn.cache.coverage(task.hash, task.bucket, task.key).has_all_members)
+    if (!is_latched &&
+        (is_whole_key || !turn.cache.coverage(task.hash, task.bucket, task.key).has_all_members))
       turn.cache.set_compared(task.hash, task.bucket, task.key, true);
     return conclude(comparison, /*has_passed=*/true);
   }
@@ -181,11 +220,16 @@ void KeyComparer::count_votes(Comparison& comparison) {
   }
   if (is_complete || turn.env.clock.monotonic_us() > comparison.since_us + wait_us)
     return conclude(comparison, /*has_passed=*/!has_difference);
-  if (has_suspects && comparison.rounds == 1) begin_round(comparison);
+  if (needs_round && comparison.rounds < kImmediateRounds) begin_round(comparison);
 }
 
 void KeyComparer::conclude(Comparison& comparison, bool has_passed) {
-  if (!has_passed) turn.env.mark(Mark::kHomeFindsDifference);
+  if (!has_passed) {
+    turn.env.mark(Mark::kHomeFindsDifference);
+    // The next attempt must read the disk, and compare again.
+    turn.cache.erase(comparison.task.hash);
+    turn.cache.windows().clear();
+  }
   comparison.has_passed = has_passed;
   state_.concluded_.push_back(action_of(comparison.task).id);
 }
@@ -207,6 +251,9 @@ void KeyComparer::poll() {
     const auto current = next++;
     Comparison& comparison = current->second;
     if (!comparison.has_passed) count_votes(comparison);
+    // A copy that shares a latch must end before the task that holds it.
+    if (!comparison.own && !comparison.has_passed && action_of(comparison.task).shares_latch)
+      continue;
     if (now_us > comparison.since_us + timeout_us) {
       state_.concluded_.push_back(current->first);
       state_.comparisons_.erase(current);
@@ -225,37 +272,54 @@ void KeyComparer::receive(const pb::CompareRequest& request, NodeNumber from) {
                      .limit = request.limit(),
                      .hlc = Hlc{request.hlc()}};
   sort_unique(action.members);
+  for (int i = 0; i + 1 < request.range_bounds_size(); i += 2) {
+    SubkeyRange range{request.range_bounds(i), request.range_bounds(i + 1)};
+    if (!range.empty()) action.ranges.push_back(std::move(range));
+  }
   KeyTask task = KeyTask::of(request.bucket_id(), request.key());
   task.action = std::move(action);
   vnode.tasks.start(std::move(task));
 }
 
+void KeyComparer::plan_copy(KeyTask& task) {
+  const Bucket* bucket = turn.configuration.bucket(task.bucket);
+  const bool can_vote = bucket && bucket->is_redis() && vnode.roles.is_serving() &&
+                        vnode.status.is_activated && vnode.status.is_complete &&
+                        !vnode.is_disputed(task.bucket, task.key);
+  const Selection selection{.members = action_of(task).members,
+                            .scan = MemberScan::kAllTypes,
+                            .begin = std::string(type_of(bucket).layout().header_end),
+                            .limit = action_of(task).limit};
+  KeyLoader(*this).plan(task, can_vote ? types::LoadPlan{true, selection} : types::LoadPlan{});
+  task.load.entries.max_bytes = kMaxCopiedBytes;
+}
+
 // No other task changes the key meanwhile, so the entries reflect exactly the clock at the end.
 TaskStatus KeyComparer::make_copy(KeyTask& task, ReadResult* read_result) {
-  const Bucket* bucket = turn.configuration.bucket(task.bucket);
   KeyLoader loader(*this);
-  if (!read_result) {
-    const bool can_vote = bucket && bucket->is_redis() && vnode.roles.is_serving() &&
-                          vnode.status.is_activated && vnode.status.is_complete &&
-                          !vnode.is_disputed(task.bucket, task.key);
-    const Selection selection{.members = action_of(task).members,
-                              .scan = MemberScan::kAllTypes,
-                              .begin = std::string(type_of(bucket).layout().header_end),
-                              .limit = action_of(task).limit};
-    loader.plan(task, can_vote ? types::LoadPlan{true, selection} : types::LoadPlan{});
-    task.load.entries.max_bytes = kMaxCopiedBytes;
-  }
+  if (!read_result) plan_copy(task);
   if (loader.load(task, {read_result}) == LoadProgress::kWaiting) return TaskStatus::kWaiting;
+  EntryLoad& load = task.load.entries;
+  if (!action_of(task).ranges.empty() && load.extensions == 0 && load.has_header &&
+      is_loaded(task)) {
+    std::vector<types::Fetch> fetches;
+    for (const SubkeyRange& range : action_of(task).ranges)
+      fetches.push_back({range.begin, range.end});
+    load.extend(std::move(fetches));
+    if (loader.load(task, {}) == LoadProgress::kWaiting) return TaskStatus::kWaiting;
+  }
   std::optional<Copy> copy = copy_of(task);
   const CompareTask& action = action_of(task);
-  if (action.requester == 0) {
-    Comparison* comparison = find_pending(action.id);
-    if (!comparison) return TaskStatus::kFinished;
+  if (action.requester != 0) {
+    if (!vnode.is_erased()) respond(action, copy);
+  } else if (Comparison* comparison = find_pending(action.id)) {
     comparison->own = std::move(copy);
     comparison->own ? count_votes(*comparison) : conclude(*comparison, /*has_passed=*/true);
-    return TaskStatus::kFinished;
   }
-  if (vnode.is_erased()) return TaskStatus::kFinished;
+  return action.shares_latch ? TaskStatus::kRejected : TaskStatus::kFinished;
+}
+
+void KeyComparer::respond(const CompareTask& action, const std::optional<Copy>& copy) {
   pb::PeerMessage message;
   pb::CompareResponse* response = message.mutable_compare_response();
   response->set_id(action.id);
@@ -263,6 +327,7 @@ TaskStatus KeyComparer::make_copy(KeyTask& task, ReadResult* read_result) {
   if (copy) {
     to_pb(copy->clock, response->mutable_clock());
     response->set_has_all_members(copy->has_all_members);
+    response->set_member_count(copy->member_count);
     for (const auto* dots : {&copy->named, &copy->scanned}) {
       for (const auto& [name, dot] : *dots) {
         pb::CompareResponse::NamedDot* live = response->add_dots();
@@ -273,10 +338,9 @@ TaskStatus KeyComparer::make_copy(KeyTask& task, ReadResult* read_result) {
     }
   }
   send(action.requester, message);
-  return TaskStatus::kFinished;
 }
 
-// Omits the entries that each owner derives or collects on its own, as a scrub does.
+// Omits the summary and the entries that each owner collects on its own, as a scrub does.
 std::optional<KeyComparer::Copy> KeyComparer::copy_of(const KeyTask& task) const {
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   const EntryLoad& load = task.load.entries;
@@ -288,13 +352,20 @@ std::optional<KeyComparer::Copy> KeyComparer::copy_of(const KeyTask& task) const
   Copy copy{
       .clock = vnode.clock,
       .has_all_members = load.page_end.empty() && (!state.find(crdt::kSummarySubkey) ||
-                                                   type.is_visible(state, vnode.time.last().ms()))};
+                                                   type.is_visible(state, vnode.time.last().ms())),
+      .member_count = type.count_members(state)};
+  for (const SubkeyRange& range :
+       action.shares_latch ? std::span(action.ranges) : std::span<const SubkeyRange>()) {
+    for (const KeyEntry& e :
+         vnode.uncommitted.entries_in(task.bucket, task.key, range.begin, range.end))
+      copy.uncommitted.insert(entry_name_hash(e.subkey));
+  }
   for (const KeyEntry& e : state.entries) {
     crdt::EntryKind kind;
-    if (!crdt::parse_kind(e.subkey, &kind) || e.entry->live.empty() ||
+    if (!crdt::parse_stored_kind(e.subkey, &kind) || e.entry->live.empty() ||
         type.may_be_dropped(kind, *e.entry, state, action.hlc))
       continue;
-    const bool is_named = !crdt::is_member(e.subkey) ||
+    const bool is_named = !crdt::is_member(e.subkey) || !action.ranges.empty() ||
                           std::ranges::binary_search(action.members, types::member_of(e.subkey));
     for (const crdt::LiveDot& live : e.entry->live)
       (is_named ? copy.named : copy.scanned).emplace(entry_name_hash(e.subkey), live.dot);

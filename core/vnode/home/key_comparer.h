@@ -1,6 +1,7 @@
 // Compares the entries that a Redis command needs with those of the other owners, so that a home
 // neither returns nor overwrites data on the basis of a record that its disk has lost or reverted
-// (H12). The comparison runs while the command waits for its read quorum (quorum_gate.h).
+// (H12). The comparison runs while the command waits for its read quorum (quorum_gate.h). A
+// mutation that finds further members as it runs needs a second one before its commit.
 //
 // Each owner makes a *copy*: the live dots (the IDs of the writes in effect) of those entries, and
 // its vnode clock. A dot that one copy has, and that the other has merged but lacks, is a
@@ -37,10 +38,12 @@ class ComparisonState {
   using LiveDot = std::pair<uint64_t, crdt::Dot>;  // with the entry_name_hash() of its subkey
   struct Copy {
     crdt::VnodeClock clock;
-    std::set<LiveDot> named;    // of the header and the members that the command names
+    std::set<LiveDot> named;    // of the header and the requested members and ranges
     std::set<LiveDot> scanned;  // of the other members
     bool has_all_members = false;
-    VORDB_FIELDS(Copy, clock, named, scanned, has_all_members)
+    uint64_t member_count = 0;
+    std::set<uint64_t> uncommitted;  // the names of entries that no other owner can have yet
+    VORDB_FIELDS(Copy, clock, named, scanned, has_all_members, member_count, uncommitted)
   };
   // The suspects among the dots of one owner.
   struct Suspects {
@@ -51,10 +54,11 @@ class ComparisonState {
   enum class Vote : uint8_t { kPending, kSame, kDifferent, kAbstention };
   struct Peer {
     Vote vote = Vote::kPending;
+    uint32_t responses = 0;
     std::optional<Copy> copy;
     std::optional<Suspects> own_suspects;
     std::optional<Suspects> peer_suspects;
-    VORDB_FIELDS(Peer, vote, copy, own_suspects, peer_suspects)
+    VORDB_FIELDS(Peer, vote, responses, copy, own_suspects, peer_suspects)
   };
   struct Comparison {
     KeyTask task;  // makes a copy
@@ -62,10 +66,12 @@ class ComparisonState {
     uint64_t since_us = 0;
     uint64_t retry_us = 0;
     uint32_t rounds = 0;
+    bool compares_summaries = false;
     std::optional<Copy> own;
     std::map<NodeNumber, Peer> peers;  // those that have responded
     std::optional<bool> has_passed;
-    VORDB_FIELDS(Comparison, task, quorum, since_us, retry_us, rounds, own, peers, has_passed)
+    VORDB_FIELDS(Comparison, task, quorum, since_us, retry_us, rounds, compares_summaries, own,
+                 peers, has_passed)
   };
 
   std::map<uint64_t, Comparison> comparisons_;  // by ID
@@ -82,6 +88,8 @@ class KeyComparer : Component {
   // Begin the comparison for a request, and return its ID, or 0 if it needs none.
   uint64_t begin(const KeyRead& read);
   uint64_t begin(const KeyMutation& mutation);
+  // Takes the MutateTask::uncompared_ranges of a task that holds the latch of its key.
+  uint64_t begin_latched(KeyTask& task);
   // Returns whether the request may be executed, or nullopt if that is not known yet. A result is
   // returned only once.
   std::optional<bool> take_result(uint64_t id);
@@ -102,14 +110,17 @@ class KeyComparer : Component {
 
   template <typename Request, typename Plan>
   uint64_t begin(const Request& request, const Plan& plan);
+  Comparison& add(KeyTask&& task, uint8_t quorum);
   void begin_round(Comparison& comparison);
+  void plan_copy(KeyTask& task);
+  void respond(const CompareTask& action, const std::optional<Copy>& copy);
   std::optional<Copy> copy_of(const KeyTask& task) const;
   Comparison* find_pending(uint64_t id);
   void count_votes(Comparison& comparison);
   void conclude(Comparison& comparison, bool has_passed);
   static void narrow(std::optional<ComparisonState::Suspects>& suspects, const Copy& holder,
                      const Copy& other);
-  static Vote compare(const Copy& own, ComparisonState::Peer& peer);
+  static Vote compare(const Comparison& comparison, ComparisonState::Peer& peer);
 
   ComparisonState& state_;
 };

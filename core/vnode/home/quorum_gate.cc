@@ -152,6 +152,13 @@ void QuorumGate::await_cover(BucketId bucket, OwnerQuorums quorums, GatedRequest
   enqueue(wait, std::move(request));
 }
 
+void QuorumGate::await_comparison(KeyTask&& task) {
+  vnode.tasks.latch(task);
+  task.load = {};
+  const uint64_t comparison = comparer().begin_latched(task);
+  state_.covered_requests_.emplace(comparison, std::pair(Wait{}, Box<KeyTask>(std::move(task))));
+}
+
 void QuorumGate::enqueue(const Wait& wait, GatedRequest&& request) {
   state_.wants_bound_ |= wait.quorums.write != 0 && is_mutation(request);
   state_.requests_[cover_queue(wait.quorums)].emplace_back(wait, std::move(request));
@@ -241,9 +248,10 @@ void QuorumGate::release_compared(std::vector<GatedRequest>& released) {
     if (covered.empty()) continue;
     auto& [wait, request] = covered.mapped();
     quorums_of(request).is_disputed = comparer().take_result(comparison) == false;
-    quorums_of(request).is_covered = false;
+    const bool is_latched = wait.round == 0;
+    quorums_of(request).is_covered = is_latched;
     raise_quorums(wait);
-    if (try_release(wait, request)) {
+    if (is_latched || try_release(wait, request)) {
       released.push_back(std::move(request));
     } else {
       enqueue(begin_wait(wait.bucket, wait.quorums), std::move(request));

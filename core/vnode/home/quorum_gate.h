@@ -105,6 +105,9 @@ class QuorumGate : Component {
   bool needs_cover(const OwnerQuorums& quorums) const;
   // advance() or poll() returns the request, for which needs_cover() is then false.
   void await_cover(BucketId bucket, OwnerQuorums quorums, GatedRequest&& request);
+  // Compares MutateTask::uncompared_ranges. The key stays latched until advance() has returned the
+  // task, which then starts again with its load.
+  void await_comparison(KeyTask&& task);
   // Sends a reply that reflects only durable data, once its write quorum has confirmed that data.
   void send_reply(DelayedReply&& reply);
   // The time up to which the expirations that replies show need no further confirmation.

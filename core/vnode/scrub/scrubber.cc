@@ -271,16 +271,24 @@ absl::Status Scrubber::add_key(std::span<const Record> records, const ScrubTask&
     if (name.subkey != crdt::kSummarySubkey && !entry->live.empty())
       replicated.emplace_back(raw, kind, entry);
   }
-  for (const auto& [raw, kind, entry] : replicated) {
-    if (types::data_type(*bucket).may_be_dropped(kind, *entry, state, task.hlc)) continue;
+  const auto add = [&](std::string_view raw, const SharedEntry& entry) {
     const uint64_t hash = entry_name_hash(raw);
     copy.contents[hash] = content_hash(raw, *entry);
     if (std::binary_search(task.wanted.begin(), task.wanted.end(), hash))
       copy.wanted[hash] = {std::string(raw), entry};
+  };
+  for (const auto& [raw, kind, entry] : replicated) {
+    if (!types::data_type(*bucket).may_be_dropped(kind, *entry, state, task.hlc)) add(raw, entry);
   }
-  if (has_wrong_summary(type_of(bucket), state,
-                        /*has_end=*/!task.end.starts_with(key_prefix(records[0]))))
-    start_recount(name.bucket, name.key);
+  const bool has_end = !task.end.starts_with(key_prefix(records[0]));
+  if (has_wrong_summary(type_of(bucket), state, has_end)) start_recount(name.bucket, name.key);
+  // A key that fills the page is counted again only if the owners' summaries differ.
+  if (!has_end && state.find(crdt::kSummarySubkey)) {
+    const std::string raw = entry_name(name.bucket, name.key, crdt::kSummarySubkey);
+    const auto count = std::make_shared<crdt::Entry>();
+    count->live.push_back({{{1, 1, 1}, 1 + type_of(bucket).count_members(state)}, {}});
+    add(raw, count);
+  }
   return absl::OkStatus();
 }
 
@@ -384,8 +392,9 @@ void Scrubber::resolve(const Difference& difference) {
   ScrubState::Run& run = *state_.run_;
   EntryName name;
   crdt::EntryKind kind;
-  if (!parse_entry_name(difference.name, &name) || !crdt::parse_stored_kind(name.subkey, &kind))
-    return;
+  if (!parse_entry_name(difference.name, &name)) return;
+  if (name.subkey == crdt::kSummarySubkey) return resolve_summary(difference, name);
+  if (!crdt::parse_stored_kind(name.subkey, &kind)) return;
   const auto trusted = std::find(run.owners.begin(), run.owners.end(), run.trusted_node);
   const std::optional<size_t> source =
       run.trusted_node != 0 ? size_t(trusted - run.owners.begin()) : difference.find_majority();
@@ -417,6 +426,23 @@ void Scrubber::resolve(const Difference& difference) {
   turn.env.mark(Mark::kScrubLeavesDifference);
   run.has_left_difference = true;
   record_finding(name.bucket, name.key, state, std::move(deviating));
+}
+
+// The summary is right if the entries differ too, so a recount decides whether there is a finding.
+void Scrubber::resolve_summary(const Difference& difference, const EntryName& name) {
+  ScrubState::Run& run = *state_.run_;
+  vnode.watched_entries.erase(entry_name_hash(difference.name));
+  const std::optional<size_t> source = difference.find_majority();
+  for (size_t owner = 0; owner < run.owners.size(); ++owner) {
+    if (source && difference.are_equal(owner, *source)) continue;
+    if (run.owners[owner] == vnode.self.node) {
+      state_.repaired_keys_.emplace(name.bucket, name.key);
+    } else if (source) {
+      run.wrong_nodes.insert(run.owners[owner]);
+      run.has_left_difference = true;
+      record_finding(name.bucket, name.key, ScrubFinding::State::kDelegated, {run.owners[owner]});
+    }
+  }
 }
 
 TaskStatus Scrubber::repair(KeyTask& task) {

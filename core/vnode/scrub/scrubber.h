@@ -128,6 +128,7 @@ class Scrubber : Component {
   void respond(const ScrubTask& task, Verdict verdict, const RangeCopy& copy = {});
   void end_round();
   void resolve(const Difference& difference);
+  void resolve_summary(const Difference& difference, const EntryName& name);
   void record_finding(BucketId bucket, std::string_view key, ScrubFinding::State state,
                       std::vector<NodeNumber> nodes);
   void retire_findings(uint64_t except_time_ms);

@@ -27,6 +27,8 @@ struct EntryLoad {
   uint64_t seed = 0;                // types::LoadPlan::seed
   uint64_t page_bytes = 2 << 20;    // a page ends after this many bytes of records
   uint64_t max_bytes = UINT64_MAX;  // beyond this, the load ends with `is_too_large`
+  // Which disk reads of members are added to `recorded_ranges`.
+  enum class Recording : uint8_t { kNone, kScans, kAll } recording = Recording::kNone;
 
   // ---- the progress
   Stage stage = Stage::kStart;
@@ -47,6 +49,7 @@ struct EntryLoad {
   bool is_too_large = false;
   std::string page_end;     // subkey at which the next page starts; empty: no next page
   std::string last_subkey;  // the last subkey read, if the page was truncated
+  std::vector<SubkeyRange> recorded_ranges;
 
   bool is_done() const { return stage == Stage::kDone; }
   types::RangeLoad range_load() const { return {extensions, /*is_page_full=*/bytes >= page_bytes}; }
@@ -58,9 +61,9 @@ struct EntryLoad {
     stage = Stage::kMembers;
   }
   VORDB_FIELDS(EntryLoad, selection, needs_header, bypasses_cache, seed, page_bytes, max_bytes,
-               stage, fetches, snapshot, uncommitted_entries, skipped_entries, extensions,
-               has_read_disk, has_header, is_header_current, may_cache_members, status, bytes,
-               is_too_large, page_end, last_subkey)
+               recording, stage, fetches, snapshot, uncommitted_entries, skipped_entries,
+               extensions, has_read_disk, has_header, is_header_current, may_cache_members, status,
+               bytes, is_too_large, page_end, last_subkey, recorded_ranges)
 };
 
 }  // namespace vordb::vnode

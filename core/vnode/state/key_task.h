@@ -73,9 +73,12 @@ struct MutateTask {
   std::string result;               // the response to the client, from the first step
   Box<ScriptProgress> script = {};  // set once a script has needed more entries
   uint64_t waiting_since_us = UINT64_MAX;  // for the ExpansionBudget; UINT64_MAX: not waiting
+  // The disk reads that no comparison with other owners has covered, until one begins (H12).
+  std::vector<SubkeyRange> uncompared_ranges = {};
+  bool has_compared_ranges = false;
   VORDB_FIELDS(MutateTask, mutation, dots, is_admitted, is_disk_low, is_purging, is_purged,
                resume_after_subkey, purge_steps, executed_version, deadline_us, is_duplicate,
-               result, script, waiting_since_us)
+               result, script, waiting_since_us, uncompared_ranges, has_compared_ranges)
 };
 
 // The coordinator operation on whose behalf data is replicated. The receiving owner sends the
@@ -143,7 +146,9 @@ struct CompareTask {
   std::vector<std::string> members;  // subkeys, sorted and unique
   uint32_t limit = 0;                // all members are listed if the key has at most this many
   Hlc hlc;                           // entries that may be collected by this time are omitted
-  VORDB_FIELDS(CompareTask, id, requester, members, limit, hlc)
+  std::vector<SubkeyRange> ranges;   // further entries to list
+  bool shares_latch = false;         // with a mutation that waits for the comparison
+  VORDB_FIELDS(CompareTask, id, requester, members, limit, hlc, ranges, shares_latch)
 };
 
 // Tasks on the same key are serialized.

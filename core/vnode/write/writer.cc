@@ -103,7 +103,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
                   .stamp = stamp,
                   .resume_after = mutate.resume_after_subkey,
                   .has_earlier_edits = !mutate.dots.empty(),
-                  .executor = executor_for(mutation),
+                  .tombstones = update_tombstone_policy(mutation, hlc),
                   .seed = task.load.entries.seed,
                   .certain_expiry_time = certain_expiry_time(mutation),
                   .is_purged = mutate.is_purged,
@@ -114,6 +114,11 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
                   .is_disk_low = mutate.is_disk_low,
                   .watch_id = vnode.observers.watch_id(task.hash, vnode.roles.home.epoch)});
   charge_budget(edit.expanded_bytes);
+  // Comparison: the members that it has found on the disk must equal those of a read quorum (H12).
+  if (mutation.quorums.read > 1 && must_compare_ranges(task, edit)) {
+    gate_.await_comparison(std::move(task));
+    return TaskStatus::kWaiting;
+  }
   // Extension: the mutation has needed more ordered rows, and runs again with them.
   if (!edit.missing_ranges.empty()) {
     if (edit.next_run) mutate.script = std::move(edit.next_run);
@@ -293,6 +298,11 @@ void Writer::plan(KeyTask& task, const Bucket* bucket) {
                                        .script = mutate.script ? &*mutate.script : nullptr});
   if (mutate.is_purging) plan.selection.purge_time = Hlc::from_ms(vnode.time.last().ms() + 1);
   loader.plan(task, std::move(plan));
+  if (mutation.quorums.read > 1 && !mutate.has_compared_ranges && mutate.dots.empty() &&
+      turn.env.knobs.vnode.comparison_wait_us != 0) {
+    task.load.entries.recording =
+        mutate.script ? EntryLoad::Recording::kAll : EntryLoad::Recording::kScans;
+  }
   if (!mutation.request_token.empty()) task.load.request_token = mutation.request_token;
   // Searches the replication log for purges of the key, and sets `has_log_record` if it finds one.
   if (bucket->has_expiry_entries() && vnode.log.has_purges() && !vnode.is_sole_owner()) {
@@ -332,6 +342,14 @@ std::optional<ClientError> Writer::execution_error(const KeyTask& task, const Bu
   return home_.check(mutation.home_role, mutation.bucket, mutation.partition_version);
 }
 
+// Collects the disk reads of all runs, and returns true after the last one.
+bool Writer::must_compare_ranges(KeyTask& task, const types::Edit& edit) {
+  std::vector<SubkeyRange>& ranges = std::get<MutateTask>(task.action).uncompared_ranges;
+  for (SubkeyRange& range : std::exchange(task.load.entries.recorded_ranges, {}))
+    ranges.push_back(std::move(range));
+  return !ranges.empty() && edit.missing_ranges.empty() && !edit.next_run && !edit.needs_purge;
+}
+
 // D19: whether the mutation could miss data that it must remove, or the key's latest TTL.
 // `expired_meta` is null unless the key has expired here. Only the first step is checked.
 bool Writer::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
@@ -354,16 +372,21 @@ bool Writer::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
 
 // ---- large and expired keys
 
-// A home does not hide the members of a fenced database, because it may have been deposed (H11).
-types::Executor Writer::executor_for(const KeyMutation& mutation) const {
-  if (vnode.is_sole_owner()) return types::Executor::kSoleOwner;
-  if (mutation.home_role == HomeRole::kNone || mutation.quorums.write != 0 ||
-      vnode.roles.has_remote_peers())
-    return types::Executor::kOther;
-  if (mutation.home_role != HomeRole::kHome) return types::Executor::kSubstitute;
-  if (turn.suspected_peers.empty() && turn.offline_peers.empty())
-    return types::Executor::kConnectedHome;
-  return vnode.roles.home.is_failover() ? types::Executor::kSubstitute : types::Executor::kOther;
+// A home of a fenced database stamps its writes above those of its predecessors (H11). Fallbacks
+// have no such order, so another home writes no tombstone while a member may be executing them.
+types::TombstonePolicy Writer::update_tombstone_policy(const KeyMutation& mutation, Hlc now) {
+  if (vnode.is_sole_owner()) return {.is_sole_owner = true};
+  if (mutation.home_role == HomeRole::kNone || vnode.roles.has_remote_peers()) return {};
+  const bool is_fenced = mutation.quorums.write != 0;
+  if (home_.is_ready() || (is_fenced && !vnode.roles.home.is_failover())) {
+    const auto is_planned = [&](NodeNumber node) { return turn.configuration.is_stopping(node); };
+    return {.may_hide = is_fenced || (std::ranges::all_of(turn.suspected_peers, is_planned) &&
+                                      std::ranges::all_of(turn.offline_peers, is_planned))};
+  }
+  if (std::exchange(state_.substitute_epoch_, vnode.roles.home.epoch) != vnode.roles.home.epoch ||
+      state_.substitute_since_ <= vnode.stable_time.local)
+    state_.substitute_since_ = now;
+  return {.may_hide = is_fenced, .unseen_before = state_.substitute_since_};
 }
 
 // A home that reaches all owners has executed every renewal itself, unless there are other sites.

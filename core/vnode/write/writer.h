@@ -27,7 +27,11 @@ class WriteState {
  private:
   friend class Writer;
   RequestTracker requests_;
-  VORDB_FIELDS(WriteState, requests_)
+  // When this owner began to execute Redis commands without all writes of the other owners, and the
+  // home epoch at that time (R12).
+  Hlc substitute_since_;
+  uint64_t substitute_epoch_ = 0;
+  VORDB_FIELDS(WriteState, requests_, substitute_since_, substitute_epoch_)
 };
 
 class Writer : Component {
@@ -55,6 +59,7 @@ class Writer : Component {
   TaskStatus wait_for_budget(KeyTask& task);
   void charge_budget(uint64_t bytes);
   void plan(KeyTask& task, const Bucket* bucket);
+  static bool must_compare_ranges(KeyTask& task, const types::Edit& edit);
   // Returns the reason, if any, for which the loaded mutation cannot be applied. `bucket` is null
   // if it does not exist.
   std::optional<ClientError> execution_error(const KeyTask& task, const Bucket* bucket);
@@ -63,7 +68,7 @@ class Writer : Component {
 
   // ---- large and expired keys
   // Returns WriteContext::certain_expiry_time.
-  types::Executor executor_for(const KeyMutation& mutation) const;
+  types::TombstonePolicy update_tombstone_policy(const KeyMutation& mutation, Hlc now);
   std::optional<Hlc> certain_expiry_time(const KeyMutation& mutation) const;
   TaskStatus purge_expired_key(KeyTask& task, const types::DataType& type, Hlc hlc);
   bool follows_purge(const KeyTask& task, const types::Edit& edit) const;
