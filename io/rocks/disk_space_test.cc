@@ -162,6 +162,34 @@ TEST_CASE("disk space: a compaction that does not fit is aborted, and the store 
   CHECK(device.used(".sst") < 11 * kMb);
 }
 
+TEST_CASE("disk space: garbage is reclaimed although its tombstones exceed the free space") {
+  Device device;
+  std::minstd_rand random;
+  std::vector<std::string> keys(8000, std::string(kSmall, '1'));
+  for (std::string& key : keys) std::generate(key.begin() + 1, key.end(), std::ref(random));
+  rocksdb::DB& db = device.store->db();
+  rocksdb::ColumnFamilyHandle* const family = device.store->family(kFamily);
+  REQUIRE(db.SetOptions(family, {{"disable_auto_compactions", "true"}}).ok());
+  // The tombstones must pass a level with other data on their way to the last one.
+  for (const int level : {db.NumberLevels(family) - 1, db.NumberLevels(family) - 2, 0}) {
+    Batch batch;
+    for (const std::string& key : keys)
+      level == 0 ? batch.erase(kFamily, key) : batch.put(kFamily, key, "");
+    device.commit(std::move(batch));
+    REQUIRE(db.Flush({}, {family, device.store->family(kMetaFamily)}).ok());
+    rocksdb::ColumnFamilyMetaData files;
+    db.GetColumnFamilyMetaData(family, &files);
+    std::vector<std::string> flushed;
+    for (const rocksdb::SstFileMetaData& file : files.levels[0].files) flushed.push_back(file.name);
+    if (level != 0) REQUIRE(db.CompactFiles({}, family, flushed, level).ok());
+  }
+  device.capacity = device.used() + 3 * kMb;
+  CHECK(device.reclaim());
+  CHECK(device.store->stats().aborted_compactions != 0);
+  device.reopen();  // deletes the output of the aborted compaction
+  CHECK(device.used(".sst") < kMb / 10);
+}
+
 TEST_CASE("disk space: deleted keys and ranges are reclaimed, also after a restart") {
   for (const bool range : {false, true}) {
     for (const bool restart : {false, true}) {
@@ -369,7 +397,7 @@ TEST_CASE("disk space: the reserve grows with the dot log, also after a restart"
   const uint64_t min_free = device.store->stats().reserve_bytes;
   commit_and_flush(std::move(rows));
   device.reopen();
-  CHECK((device.store->stats().reserve_bytes - min_free) / kMb == 10);
+  CHECK((device.store->stats().reserve_bytes - min_free) / kMb == 20);
   commit_and_flush(std::move(tombstones));
   device.reopen();
   CHECK(device.store->stats().reserve_bytes == min_free);

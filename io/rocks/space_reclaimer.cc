@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "io/net/steady_time.h"
@@ -52,6 +53,27 @@ double blob_age_cutoff(const FamilyUsage& usage, uint64_t free_bytes) {
   }
   // RocksDB rounds down.
   return std::min(1.0, (double(count) + 0.5) / double(files.size()));
+}
+
+// Compacts a whole family. RocksDB does so level by level, and copies the tombstones each time. If
+// that lacks space, all tables are merged in one step, whose output is only the live data.
+rocksdb::Status compact_family(rocksdb::DB& db, const rocksdb::CompactRangeOptions& options,
+                               rocksdb::ColumnFamilyHandle* family) {
+  rocksdb::Status status = db.CompactRange(options, family, nullptr, nullptr);
+  if (!status.IsCompactionTooLarge()) return status;
+  rocksdb::ColumnFamilyMetaData metadata;
+  db.GetColumnFamilyMetaData(family, &metadata);
+  std::vector<std::string> tables;
+  for (const rocksdb::LevelMetaData& level : metadata.levels) {
+    for (const rocksdb::SstFileMetaData& table : level.files) tables.push_back(table.name);
+  }
+  rocksdb::CompactionOptions one_step;
+  one_step.compression = rocksdb::kDisableCompressionOption;  // selects that of the family
+  one_step.output_file_size_limit = db.GetOptions(family).target_file_size_base;
+  const bool is_merged =
+      db.CompactFiles(one_step, family, tables, metadata.levels.back().level).ok();
+  // The second attempt applies the options, such as the collection of blobs.
+  return is_merged ? db.CompactRange(options, family, nullptr, nullptr) : status;
 }
 
 }  // namespace
@@ -131,7 +153,7 @@ void SpaceReclaimer::run_full_compaction() {
     const uint64_t before = measure();
     const rocksdb::Status status = families_.has_corruption()
                                        ? rocksdb::Status::Corruption("the store has corrupt files")
-                                       : db_.CompactRange(options, handle, nullptr, nullptr);
+                                       : compact_family(db_, options, handle);
     if (status.ok()) {
       ++progress.compacted_families;
       progress.bytes_before += before;
@@ -231,11 +253,11 @@ SpaceReclaimer::Outcome SpaceReclaimer::reclaim(Family family, bool ranges_only,
     options.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
     options.blob_garbage_collection_age_cutoff = blob_age_cutoff(*usage, free_bytes);
     // A pass that only moves live blobs is progress too: the next one reaches newer files.
-    status = db_.CompactRange(options, handle, nullptr, nullptr);
+    status = compact_family(db_, options, handle);
     return status.ok() ? Outcome::kReclaimed : Outcome::kNoGain;
   } else if (is_worthwhile(hidden_bytes(*usage), usage->table_bytes, 50, low_space) ||
              may_hide_blobs(*usage, low_space) || state.skipped_tombstones >= state.skip_limit) {
-    status = db_.CompactRange(options, handle, nullptr, nullptr);
+    status = compact_family(db_, options, handle);
     state.skipped_tombstones = 0;
   } else {
     return Outcome::kNoGarbage;
