@@ -34,6 +34,9 @@ struct Selection {
   Hlc purge_time = {};
   // The request may walk over ordered rows, whose ranges it requests as it runs.
   bool has_ranges = false;
+  // The scan is omitted, and reported as incomplete, if the key stores many members, visible or
+  // not.
+  bool skips_large_key = false;
 
   bool is_header_only() const {
     return members.empty() && scan == MemberScan::kNone && !has_ranges;
@@ -43,7 +46,8 @@ struct Selection {
     return std::max({limit, uint32_t(members.size()), uint32_t{has_ranges}});
   }
   bool operator==(const Selection&) const = default;
-  VORDB_FIELDS(Selection, members, scan, begin, limit, is_blind_write, purge_time, has_ranges)
+  VORDB_FIELDS(Selection, members, scan, begin, limit, is_blind_write, purge_time, has_ranges,
+               skips_large_key)
 };
 
 }  // namespace vordb

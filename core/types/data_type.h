@@ -85,6 +85,7 @@ struct PlanContext {
   bool allows_blind_writes;
   Random& random;
   const ScriptProgress* script = nullptr;  // Edit::next_run, if a script runs again
+  bool may_hide_members = false;  // a deletion may write a tombstone instead of removing them (R12)
 };
 
 // The identity of a mutation that is about to be applied.
@@ -101,25 +102,20 @@ struct Stamp {
 // the disk. It must then not be called again, and Edit::next_run must be set.
 using MemberLoader = absl::FunctionRef<bool(const std::string& member)>;
 
-// What the executing owner knows about tombstones that hide the members of a large key (R12).
-struct TombstonePolicy {
-  bool is_sole_owner = false;  // no other node stores the key
-  bool may_hide = false;       // an owner that replaces this one would guard against its tombstones
-  Hlc unseen_before;  // it may lack another home's tombstones from before this time; 0: none
-};
-
 // The inputs of DataType::apply().
 struct WriteContext {
   const Bucket& bucket;
   Stamp stamp;
   const std::optional<std::string>& resume_after;  // Edit::resume_after of the previous step
   bool has_earlier_edits;                          // an earlier step has changed the key
-  TombstonePolicy tombstones;
-  uint64_t seed;  // LoadPlan::seed
+  bool is_sole_owner;                              // no other node stores the key
+  uint64_t seed;                                   // LoadPlan::seed
 
   // Set if another owner may be extending the TTL of a key that has expired here. Only expiration
   // times before this one are certain to have taken effect (R9 in redis.md).
   std::optional<Hlc> certain_expiry_time = {};
+  // This owner may lack the tombstones that another home has written before this time (R12).
+  Hlc unseen_tombstones_before = {};
   bool is_purged = false;  // this mutation has purged the key, so Edit::needs_purge must stay false
 
   // ---- for scripts

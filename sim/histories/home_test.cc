@@ -482,6 +482,17 @@ TEST_CASE_FIXTURE(FencedCluster, "H11: a deposed home withholds its pending repl
   CHECK(harness.reply(first)->error.outcome == Outcome::kUnknown);
 }
 
+TEST_CASE_FIXTURE(FencedCluster,
+                  "R12: a deletion does not scan the members that an earlier one hid") {
+  fill_list();
+  CHECK(run(a, "DEL k") == ":1\r\n");
+  CHECK(run(a, "RPUSH k new") == ":1\r\n");
+  harness.sent_messages.clear();
+  CHECK(run(a, "LLEN k; DEL k") == ":1\r\n:1\r\n");
+  for (const auto& sent : harness.sent_messages) CHECK(sent.bytes.size() < 2'000);
+  CHECK(run(b, "EXISTS k") == ":0\r\n");
+}
+
 TEST_CASE_FIXTURE(FencedCluster, "R12: a deposed home's large deletion hides no later push") {
   fill_list();
   depose_after("DEL k");

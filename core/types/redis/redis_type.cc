@@ -69,37 +69,13 @@ Edit to_edit(KeyEditor& editor) {
   return edit;
 }
 
-// The limits of R12. A substitute must have room for a new instance even if it still sees one that
-// the home had emptied. Without a fence, small keys keep the usual merge rules.
-constexpr uint64_t kMaxRemovedMembers = 10'000;
-constexpr uint64_t kMaxUnguardedMembers = 100;
-constexpr ptrdiff_t kMaxHiddenInstances = 2;
-constexpr ptrdiff_t kMaxGuardedInstances = 3;
-
-ptrdiff_t count_instances(const KeyView& key) {
-  return std::ranges::count_if(key.summary().rows, [&](const redis::Summary::Row& row) {
-    return !key.is_obsolete(row.type, row.instance);
-  });
-}
-
 // Whether a deletion writes a tombstone that hides all members, instead of removing them page by
-// page. A program that also lists members is excluded, because they are not all loaded.
+// page (R12). A program that also lists members is excluded, because they are not all loaded.
 bool uses_tombstone(const Program& program, const LoadedKey& key, const WriteContext& context) {
-  if (!key.has_more() || program.lists_members()) return false;
-  if (context.tombstones.is_sole_owner) return true;
-  const KeyView view(key.state, context.stamp.hlc.ms());
-  return context.tombstones.may_hide && !context.resume_after && view.size() > kMaxRemovedMembers &&
-         count_instances(view) <= kMaxHiddenInstances;
-}
-
-// Whether a tombstone that this owner lacks could hide the members that the mutation adds.
-bool needs_new_instance(const KeyMutation& mutation, const KeyState& header,
-                        const WriteContext& context) {
-  if (context.tombstones.unseen_before == Hlc{}) return false;
-  const KeyView view(header, context.stamp.hlc.ms());
-  return view.size() > (mutation.quorums.write != 0 ? 0 : kMaxUnguardedMembers) &&
-         view.instance() < context.tombstones.unseen_before &&
-         count_instances(view) <= kMaxGuardedInstances;
+  return key.has_more() && !program.lists_members() &&
+         (context.is_sole_owner ||
+          (key.selection.skips_large_key &&
+           redis::is_worth_hiding(KeyView(key.state, context.stamp.hlc.ms()))));
 }
 
 // Whether the names of the changed members are too long for the log record of one dot.
@@ -293,6 +269,9 @@ class RedisType final : public DataType {
     const uint64_t seed = program.draw_seed(context.random);
     Selection selection = program.select(/*page_begin=*/{}, seed);
     selection.is_blind_write &= context.allows_blind_writes;
+    selection.skips_large_key = selection.scan == MemberScan::kDeletion &&
+                                context.may_hide_members && !context.resume_after &&
+                                !program.lists_members() && !program.has(redis::Command::kScript);
     if (context.resume_after) {
       // A deletion continues after this entry, which is loaded too, for apply() to attach.
       selection.begin = page_end_after(*context.resume_after);
@@ -320,7 +299,10 @@ class RedisType final : public DataType {
     KeyEditor editor(key.state);
     KeyWriter writer(editor, clock, dot, hlc, are_predecessors_sealed);
     if (has_tombstone) writer.delete_with_tombstones();
-    if (needs_new_instance(mutation, key.state, context)) writer.avoid_earlier_instances();
+    if (context.unseen_tombstones_before != Hlc{} &&
+        redis::needs_new_instance(KeyView(key.state, hlc.ms()), context.unseen_tombstones_before,
+                                  /*is_fenced=*/mutation.quorums.write != 0))
+      writer.avoid_earlier_instances();
     if (context.certain_expiry_time)
       writer.limit_cutoff(*context.certain_expiry_time, /*may_purge=*/!context.is_purged);
     Edit edit;

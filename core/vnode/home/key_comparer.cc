@@ -289,7 +289,8 @@ void KeyComparer::plan_copy(KeyTask& task) {
   const Selection selection{.members = action_of(task).members,
                             .scan = MemberScan::kAllTypes,
                             .begin = std::string(type_of(bucket).layout().header_end),
-                            .limit = action_of(task).limit};
+                            .limit = action_of(task).limit,
+                            .skips_large_key = true};
   KeyLoader(*this).plan(task, can_vote ? types::LoadPlan{true, selection} : types::LoadPlan{});
   task.load.entries.max_bytes = kMaxCopiedBytes;
 }

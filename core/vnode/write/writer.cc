@@ -97,22 +97,25 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
     return KeyLoader(*this).try_load_member(task, member, &pending_read);
   };
   const types::MemberLoader load_member = try_load_member;
-  types::Edit edit =
-      type.apply(mutation, key,
-                 {.bucket = *bucket,
-                  .stamp = stamp,
-                  .resume_after = mutate.resume_after_subkey,
-                  .has_earlier_edits = !mutate.dots.empty(),
-                  .tombstones = update_tombstone_policy(mutation, hlc),
-                  .seed = task.load.entries.seed,
-                  .certain_expiry_time = certain_expiry_time(mutation),
-                  .is_purged = mutate.is_purged,
-                  .clock = &turn.env.clock,
-                  .load_member = &load_member,
-                  .script_cost = mutate.script ? mutate.script->cost : ScriptCost{},
-                  .allows_blind_writes = vnode.allows_blind_writes(),
-                  .is_disk_low = mutate.is_disk_low,
-                  .watch_id = vnode.observers.watch_id(task.hash, vnode.roles.home.epoch)});
+  types::Edit edit = type.apply(
+      mutation, key,
+      {.bucket = *bucket,
+       .stamp = stamp,
+       .resume_after = mutate.resume_after_subkey,
+       .has_earlier_edits = !mutate.dots.empty(),
+       .is_sole_owner = vnode.is_sole_owner(),
+       .seed = task.load.entries.seed,
+       .certain_expiry_time = certain_expiry_time(mutation),
+       .unseen_tombstones_before = mutation.home_role == HomeRole::kNone || home_.is_ready()
+                                       ? Hlc{}
+                                       : record_substitution(mutation, hlc),
+       .is_purged = mutate.is_purged,
+       .clock = &turn.env.clock,
+       .load_member = &load_member,
+       .script_cost = mutate.script ? mutate.script->cost : ScriptCost{},
+       .allows_blind_writes = vnode.allows_blind_writes(),
+       .is_disk_low = mutate.is_disk_low,
+       .watch_id = vnode.observers.watch_id(task.hash, vnode.roles.home.epoch)});
   charge_budget(edit.expanded_bytes);
   // Comparison: the members that it has found on the disk must equal those of a read quorum (H12).
   if (mutation.quorums.read > 1 && must_compare_ranges(task, edit)) {
@@ -295,7 +298,8 @@ void Writer::plan(KeyTask& task, const Bucket* bucket) {
                                        .resume_after = mutate.resume_after_subkey,
                                        .allows_blind_writes = vnode.allows_blind_writes(),
                                        .random = turn.env.random,
-                                       .script = mutate.script ? &*mutate.script : nullptr});
+                                       .script = mutate.script ? &*mutate.script : nullptr,
+                                       .may_hide_members = may_hide_members(mutation)});
   if (mutate.is_purging) plan.selection.purge_time = Hlc::from_ms(vnode.time.last().ms() + 1);
   loader.plan(task, std::move(plan));
   if (mutation.quorums.read > 1 && !mutate.has_compared_ranges && mutate.dots.empty() &&
@@ -374,19 +378,22 @@ bool Writer::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
 
 // A home of a fenced database stamps its writes above those of its predecessors (H11). Fallbacks
 // have no such order, so another home writes no tombstone while a member may be executing them.
-types::TombstonePolicy Writer::update_tombstone_policy(const KeyMutation& mutation, Hlc now) {
-  if (vnode.is_sole_owner()) return {.is_sole_owner = true};
-  if (mutation.home_role == HomeRole::kNone || vnode.roles.has_remote_peers()) return {};
-  const bool is_fenced = mutation.quorums.write != 0;
-  if (home_.is_ready() || (is_fenced && !vnode.roles.home.is_failover())) {
-    const auto is_planned = [&](NodeNumber node) { return turn.configuration.is_stopping(node); };
-    return {.may_hide = is_fenced || (std::ranges::all_of(turn.suspected_peers, is_planned) &&
-                                      std::ranges::all_of(turn.offline_peers, is_planned))};
-  }
-  if (std::exchange(state_.substitute_epoch_, vnode.roles.home.epoch) != vnode.roles.home.epoch ||
+bool Writer::may_hide_members(const KeyMutation& mutation) const {
+  if (mutation.home_role != HomeRole::kHome || vnode.roles.has_remote_peers()) return false;
+  const auto is_planned = [&](NodeNumber node) { return turn.configuration.is_stopping(node); };
+  return mutation.quorums.write != 0 ||
+         (home_.is_ready() && std::ranges::all_of(turn.suspected_peers, is_planned) &&
+          std::ranges::all_of(turn.offline_peers, is_planned));
+}
+
+Hlc Writer::record_substitution(const KeyMutation& mutation, Hlc now) {
+  const Home& home = vnode.roles.home;
+  if (vnode.roles.has_remote_peers() || (mutation.quorums.write != 0 && !home.is_failover()))
+    return {};
+  if (std::exchange(state_.substitute_epoch_, home.epoch) != home.epoch ||
       state_.substitute_since_ <= vnode.stable_time.local)
     state_.substitute_since_ = now;
-  return {.may_hide = is_fenced, .unseen_before = state_.substitute_since_};
+  return state_.substitute_since_;
 }
 
 // A home that reaches all owners has executed every renewal itself, unless there are other sites.

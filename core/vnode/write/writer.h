@@ -68,7 +68,9 @@ class Writer : Component {
 
   // ---- large and expired keys
   // Returns WriteContext::certain_expiry_time.
-  types::TombstonePolicy update_tombstone_policy(const KeyMutation& mutation, Hlc now);
+  bool may_hide_members(const KeyMutation& mutation) const;
+  // Returns WriteContext::unseen_tombstones_before, or 0 if this owner has every home's writes.
+  Hlc record_substitution(const KeyMutation& mutation, Hlc now);
   std::optional<Hlc> certain_expiry_time(const KeyMutation& mutation) const;
   TaskStatus purge_expired_key(KeyTask& task, const types::DataType& type, Hlc hlc);
   bool follows_purge(const KeyTask& task, const types::Edit& edit) const;

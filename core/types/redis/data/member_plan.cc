@@ -16,6 +16,26 @@ using types::MemberPlan;
 // Point reads of fewer list elements cost less than one range read.
 constexpr size_t kMinRunElements = 8;
 
+// The limits of R12. A substitute must have room for a new instance even if it still sees one that
+// the home had emptied. Without a fence, small keys keep the usual merge rules.
+constexpr uint64_t kMaxScannedMembers = 10'000;
+constexpr uint64_t kMaxUnguardedMembers = 100;
+constexpr ptrdiff_t kMaxHiddenInstances = 2;
+constexpr ptrdiff_t kMaxGuardedInstances = 3;
+
+ptrdiff_t live_instances(const KeyView& key) {
+  return std::ranges::count_if(key.summary().rows, [&](const Summary::Row& row) {
+    return !key.is_obsolete(row.type, row.instance);
+  });
+}
+
+// Includes the obsolete ones, which a scan must pass until they are purged.
+uint64_t stored_members(const KeyView& key) {
+  uint64_t count = 0;
+  for (const Summary::Row& row : key.summary().rows) count += row.members;
+  return count;
+}
+
 // The number of members that are neither removed, replaced nor expired, of any type.
 uint64_t live_members(const KeyView& key) {
   uint64_t count = 0;
@@ -53,7 +73,10 @@ void plan_scan(const Selection& selection, const KeyView& key, uint64_t step, Me
   const std::string all_end(kMembersEnd);
   const bool is_deletion = selection.scan == MemberScan::kDeletion;
   const Hlc since = key.obsolete_before();
-  if (is_deletion && selection.limit == 0) {
+  if (selection.skips_large_key &&
+      (is_deletion ? is_worth_hiding(key) : stored_members(key) > kMaxScannedMembers)) {
+    plan.exceeds_limit = true;
+  } else if (is_deletion && selection.limit == 0) {
     // The limit 0 marks one step of a deletion that may take several. It covers members of any type
     // (Type::kNone), and expired ones too, which a concurrent change of the TTL could revive.
     if (key.has_members_since(Type::kNone, key.replaced_before()))
@@ -108,6 +131,16 @@ void plan_purge(const Selection& selection, const KeyView& key, const MemberCont
 }
 
 }  // namespace
+
+bool is_worth_hiding(const KeyView& key) {
+  return stored_members(key) > kMaxScannedMembers && live_instances(key) <= kMaxHiddenInstances &&
+         key.has_members_since(Type::kNone, key.replaced_before());
+}
+
+bool needs_new_instance(const KeyView& key, Hlc unseen_tombstones_before, bool is_fenced) {
+  return key.size() != 0 && (is_fenced || stored_members(key) > kMaxUnguardedMembers) &&
+         key.instance() < unseen_tombstones_before && live_instances(key) <= kMaxGuardedInstances;
+}
 
 MemberPlan plan_members(const Selection& selection, const MemberContext& context) {
   // The entry of a removed member can remain for a while, and the summary does not count it. Only

@@ -7,11 +7,17 @@
 #pragma once
 
 #include "core/types/data_type.h"
+#include "core/types/redis/data/key_view.h"
 
 namespace vordb::redis {
 
 // Returns the storage reads that load the members in `selection`, for DataType::plan_members().
 // `context.header` must not be null.
 types::MemberPlan plan_members(const Selection& selection, const types::MemberContext& context);
+
+// R12: whether a deletion that may write a tombstone should do so, and whether new members need a
+// new instance, because a tombstone that this owner lacks could hide the current one.
+bool is_worth_hiding(const KeyView& key);
+bool needs_new_instance(const KeyView& key, Hlc unseen_tombstones_before, bool is_fenced);
 
 }  // namespace vordb::redis
