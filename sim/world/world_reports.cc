@@ -272,13 +272,13 @@ std::string World::find_omitted_problem(uint32_t asked, const Configuration& con
     return sim_operator_->has_clone() || !is_down_since(*index, since_us);
   };
   const SiteId site = configuration.site_of(node(asked).shards()[0].node());
-  for (uint16_t p = 0; p < configuration.partitions.size(); ++p) {
+  for (size_t p = 0; p < configuration.partitions.size(); ++p) {
     ptrdiff_t running = 0;
     for (const SitePartition& each : configuration.partitions[p].sites)
       running += std::ranges::count_if(each.owners, is_running);
     if (health["available_replicas"][p] > running) return "a failed replica";
     for (const auto& [id, bucket] : configuration.buckets) {
-      const auto owners = configuration.owners({bucket.config.replication_n, p}, site);
+      const auto owners = configuration.owners({bucket.config.replication_n, uint16_t(p)}, site);
       const auto quorum = std::max(bucket.config.write_quorum, bucket.config.read_quorum);
       if (health["status"] != "critical" && owners.size() >= quorum &&
           std::ranges::count_if(owners, is_running) < quorum)
