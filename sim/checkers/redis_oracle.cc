@@ -16,6 +16,8 @@ bool is_redis_rejection(const RedisValue& reply) {
 
 namespace {
 
+constexpr size_t kFewMembers = 100;
+
 bool is_redis_failure(const RedisValue& reply) {
   return is_redis_rejection(reply) || reply.is_error("UNCERTAIN") ||
          std::any_of(reply.items.begin(), reply.items.end(), is_redis_failure);
@@ -47,6 +49,12 @@ bool check_private_keys(const RedisExchange& exchange, size_t max_members, Redis
         (actual.is_error("EXECABORT") && model.transaction_members() > max_members)) {
       model.discard_transaction();
       continue;
+    }
+    // A knob has lowered the limit for a script that deletes and lists a key to a few members.
+    if (max_members < kFewMembers && actual.is_error("ERR") &&
+        actual.text.find("members in a key that it lists") != std::string::npos) {
+      findings.record_excuse(Property::kRedisSequential);
+      return false;
     }
     if (is_redis_failure(actual) || model.state_count() > RedisModel::kMaxStates) return false;
     const auto expected = model.execute(exchange.commands[i], exchange.time, &actual);
