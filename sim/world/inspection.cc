@@ -151,7 +151,7 @@ void Inspection::check_plans() {
   property_ = Property::kAdminResponseValid;
   SimNode& node = pick_node();
   const std::string& name = pick_node().options().node_id;
-  const auto obstacles = [&](nlohmann::json request) {
+  const auto obstacles = [&](const nlohmann::json& request) {
     return call(node, "/admin/plan", 200, request.dump())["obstacles"].dump();
   };
   call(node, "/admin/plan", 400, R"({"change":"leave","node_id":"unknown"})");

@@ -918,6 +918,7 @@ bool SimOperator::begin_clone() {
       !host_.is_settled() || host_.has_active_fault())
     return false;
   std::vector<const SimNode*> nodes;
+  nodes.reserve(serving.size());
   for (const uint32_t member : serving) nodes.push_back(&host_.machine(member));
   if (!why_not_connected(nodes).empty()) return false;
   const uint32_t machine = pick(kind, candidates);
