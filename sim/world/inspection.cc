@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "proto/client.pb.h"
 #include "sim/workload/loads/subscribers.h"
 
 namespace vordb::sim {
