@@ -32,12 +32,12 @@ bool violates(const RunResult& result, Property property) {
          result.findings.violations()[0].property == property;
 }
 
-// Returns the first run that violates `property` with at least the given numbers of faults and
-// events.
+// Returns the first run that violates `property` with at least `min_faults` faults, and with a
+// number of events in the given range.
 CandidateRun failing(const Scenario& scenario, Property property, uint64_t min_faults = 0,
-                     uint64_t min_events = 0) {
+                     uint64_t min_events = 0, uint64_t max_events = UINT64_MAX) {
   for (uint64_t seed = 1; seed < 200; ++seed) {
-    CandidateRun attempt = run_candidate({scenario, seed, nullptr}, UINT64_MAX);
+    CandidateRun attempt = run_candidate({scenario, seed, nullptr}, max_events);
     if (violates(attempt.result, property) && measure_size(attempt).faults >= min_faults &&
         measure_size(attempt).events >= min_events)
       return recorded(scenario, seed);
@@ -89,7 +89,8 @@ Scenario short_timeout_scenario() {
 TEST_CASE("shrink: a failing run keeps a tenth of its faults and calls, and still fails" *
           doctest::test_suite("long")) {
   constexpr Property kProperty = Property::kResponseWithinDeadline;
-  const CandidateRun first = failing(short_timeout_scenario(), kProperty, 40, 30'000);
+  // Each candidate may take as long as this run, and there can be a thousand.
+  const CandidateRun first = failing(short_timeout_scenario(), kProperty, 40, 25'000, 35'000);
   const ShrinkSize before = measure_size(first);
   REQUIRE(before.operations > 100);
   const ShrinkOptions options = options_for(kProperty);

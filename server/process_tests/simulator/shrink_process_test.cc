@@ -24,12 +24,16 @@ const std::string kPasses = kScenarios +
                             "--set clients.count=2 ";
 constexpr int kUsage = 2;
 
-// Records the first seed whose run exits with `status`, and returns the path of the recording.
-std::string record(const TempDir& dir, const std::string& scenario, int status) {
+// Records the first seed whose run exits with `status` after at least `min_events` events, and
+// returns the path of the recording.
+std::string record(const TempDir& dir, const std::string& scenario, int status,
+                   uint64_t min_events = 0) {
   std::string file = dir.path() + "/run.rec";
   for (int seed = 1; seed < 100; ++seed) {
     const std::string run = kSim + "run " + scenario + "--seed " + std::to_string(seed);
-    if (run_command(run + " --record " + file).exit_status == status) return file;
+    const ProgramResult result = run_command(run + " --json --record " + file);
+    if (result.exit_status == status && Json::parse(result.out)["events"] >= min_events)
+      return file;
   }
   FAIL("no seed exits with the requested status");
   return file;
@@ -47,7 +51,8 @@ Json json_of(const ProgramResult& result, int status) {
 TEST_CASE("shrink: produces a much smaller recording with the same violation" *
           doctest::test_suite("long")) {
   TempDir dir;
-  const std::string file = record(dir, kShortDeadline, 1);
+  // The bootstrap and the timers, about 4,000 events, cannot be removed.
+  const std::string file = record(dir, kShortDeadline, 1, 25'000);
   const std::string small = dir.path() + "/small.rec";
   // A generous limit, which is reached only on an overloaded machine.
   const std::string time_limit = " --seconds " + std::to_string(200 * kTimeoutScale);
@@ -55,7 +60,7 @@ TEST_CASE("shrink: produces a much smaller recording with the same violation" *
       json_of(run_command(kSim + "shrink " + file + " -o " + small + time_limit + " --json"), 0);
   CHECK(json["property"] == "response_within_deadline");
   for (const char* measure : {"events", "decisions", "calls"})
-    CHECK(json[measure]["after"].get<uint64_t>() * 10 <= json[measure]["before"].get<uint64_t>());
+    CHECK(json[measure]["after"].get<uint64_t>() * 5 <= json[measure]["before"].get<uint64_t>());
   CHECK(json["faults"]["after"] >= 1);
   CHECK(json["faults"]["after"] <= json["faults"]["before"]);
   CHECK(json["nodes"]["before"] == 5);
