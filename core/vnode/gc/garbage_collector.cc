@@ -93,7 +93,7 @@ void GarbageCollector::continue_fast_scans() {
     if (!state_.cursors_.is_backlogged(kind) || !state_.cursors_.is_ready(kind) ||
         vnode.is_erased())
       continue;
-    // The tasks of the last page may still be waiting for the disk.
+    // The tasks of the last page may still be waiting for the disk, and requests queue behind them.
     const bool starts_tasks = kind != ScanTask::Kind::kResults && kind != ScanTask::Kind::kDotLog;
     if (starts_tasks && vnode.tasks.size() > knobs.fast_page_records) continue;
     // A log record has at least two rows.

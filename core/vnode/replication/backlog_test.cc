@@ -98,6 +98,34 @@ TEST_CASE("D6: the entries after a gap use bounded memory, and are stripped when
   CHECK(harness.divergence() == "");
 }
 
+TEST_CASE("I8: a write waits for a bounded number of the strips of its key") {
+  VnodeHarness harness(2, /*cache_bytes=*/0);
+  harness.quiesce();
+  harness.add(1, "k", {"late"});
+  harness.run_until_idle(1);
+  auto late = std::exchange(harness.packets, {});
+  for (int i = 0; i < kWrites; ++i) harness.add(1, "k", {std::to_string(i)});
+  harness.run_until_idle(1);
+  harness.deliver_all_except_to(1);
+  harness.packets = std::move(late);
+  harness.deliver_all_except_to(1);
+  harness.disk(2).async_reads = true;
+  const auto complete_one_round_of_reads = [&] {
+    harness.poll(2);
+    for (DiskEvent& event : harness.disk(2).take_reads())
+      harness.deliver_disk_event(2, std::move(event));
+    harness.flush(2);
+    while (harness.disk(2).pending_batches() > 0) harness.make_one_durable(2);
+  };
+  for (int i = 0; i < 30; ++i) complete_one_round_of_reads();
+  const OpId write = harness.add(2, "k", {"new"});
+  int rounds = 0;
+  for (; rounds < kWrites && harness.ack_timestamp(write) == 0; ++rounds)
+    complete_one_round_of_reads();
+  CHECK(rounds > 100);  // the strips have begun
+  CHECK(rounds < kWrites / 2);
+}
+
 TEST_CASE("D6: a register that arrives after a gap needs no context and still wins") {
   VnodeHarness harness(2);
   harness.quiesce();

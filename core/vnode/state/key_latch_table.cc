@@ -20,6 +20,7 @@ bool KeyLatchTable::queue_if_latched(KeyTask& task) {
   if (queues_by_key_.empty()) return false;
   const auto latch = queues_by_key_.find(key_begin(task.bucket, task.key));
   if (latch == queues_by_key_.end()) return false;
+  ++latched_tasks_;
   merge_bytes_ += merge_bytes_of(task);
   latch->second.push_back(std::move(task));
   return true;
@@ -34,6 +35,7 @@ std::optional<KeyTask> KeyLatchTable::next(const std::string& key) {
   }
   KeyTask task = std::move(latch->second.front());
   latch->second.pop_front();
+  --latched_tasks_;
   merge_bytes_ -= merge_bytes_of(task);
   return task;
 }

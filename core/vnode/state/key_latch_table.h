@@ -33,6 +33,8 @@ class KeyLatchTable {
   std::deque<KeyTask> resume_key_tasks();
 
   bool empty() const { return queues_by_key_.empty(); }
+  // The number of tasks that wait for a latch or for the end of a pause.
+  size_t queued_tasks() const { return latched_tasks_ + paused_tasks_.size(); }
   // The sum of MergeTask::bytes over the tasks that wait for a latch.
   uint64_t merge_bytes() const { return merge_bytes_; }
 
@@ -40,8 +42,10 @@ class KeyLatchTable {
   absl::btree_map<std::string, std::deque<KeyTask>> queues_by_key_;
   bool is_paused_ = false;
   std::deque<KeyTask> paused_tasks_;
+  size_t latched_tasks_ = 0;
   uint64_t merge_bytes_ = 0;
-  VORDB_FIELDS(KeyLatchTable, queues_by_key_, is_paused_, paused_tasks_, merge_bytes_)
+  VORDB_FIELDS(KeyLatchTable, queues_by_key_, is_paused_, paused_tasks_, latched_tasks_,
+               merge_bytes_)
 };
 
 }  // namespace vordb::vnode

@@ -82,7 +82,7 @@ class TaskTable {
   bool is_idle() const { return are_key_tasks_idle() && waits_.empty(); }
   // The memory of the merges that wait for other tasks.
   uint64_t waiting_merge_bytes() const { return latches_.merge_bytes(); }
-  size_t size() const { return waits_.size() + key_tasks_.size(); }
+  size_t size() const { return waits_.size() + key_tasks_.size() + latches_.queued_tasks(); }
 
   // Hashes operation IDs relative to next_op(), so that equivalent states have equal hashes.
   void add_to(Fingerprint& fingerprint) const;
