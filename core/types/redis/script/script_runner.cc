@@ -215,7 +215,9 @@ bool ScriptRunner::try_require_data(const Command& command, Arguments arguments,
     has_missed_ = true;
     budget_.abort("ERR the members are not loaded");
   } else if (inputs_.is_scan_truncated && lists_members(command)) {
-    budget_.abort(script_limit_error("10,000 members in a key that it lists"));
+    budget_.abort(script_limit_error(loaded.scan == MemberScan::kDeletion
+                                         ? "1,000 members in a key that it lists and deletes"
+                                         : "10,000 members in a key that it lists"));
   }
   return !budget_.is_aborted();
 }
