@@ -63,7 +63,9 @@ bool should_claim(const vnode::Vnode& vnode, const vnode::Turn& turn) {
          !vnode.lags_behind_site(turn.suspected_peers) &&
          cluster::allows_claim(turn.configuration, vnode.id(), roles.site) &&
          std::all_of(roles.site_peers.begin(), roles.site_peers.end(), [&](NodeNumber peer) {
-           return turn.is_available(peer) && vnode.state().peers.find(peer);
+           // Commands wait until the new home has fetched what it lacks.
+           const vnode::PeerView* view = vnode.state().peers.find(peer);
+           return turn.is_available(peer) && view && vnode.state().clock.covers(view->clock);
          });
 }
 

@@ -134,6 +134,8 @@ bool Vnode::needs_poll() const {
 bool Vnode::lags_behind_site(std::span<const NodeNumber> suspected) const {
   if (features_.replication.is_catching_up_from(roles().site_peers)) return true;
   if (!roles().is_owner || state_.is_corrupt()) return false;
+  // A catch-up that has timed out resumes only with the next announcement.
+  if (state_.has_site_backlog(suspected)) return true;
   const auto peers = std::span(roles().receivers).first(roles().site_receivers);
   return std::any_of(peers.begin(), peers.end(), [&](NodeNumber peer) {
     return !contains(suspected, peer) && !(is_activated() && state_.peers.find(peer));

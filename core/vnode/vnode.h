@@ -1,5 +1,5 @@
 // A vnode (virtual node) stores one node's replica of a partition. It applies mutations, serves
-// reads, replicates and collects garbage according to rules D1 to D26 of
+// reads, replicates and collects garbage according to rules D1 to D27 of
 // docs/internals/replication.md. Buckets with different replication factors use separate vnodes, so
 // a vnode is identified by a *placement*: a partition and a replication factor. The nodes that
 // store a placement are its *owners*. Each owner regularly sends the others an *announcement*,
@@ -150,7 +150,7 @@ class Vnode {
   }
   bool is_fetching_snapshot() const { return features_.snapshot.is_fetching(); }
   bool is_catching_up() const { return features_.replication.is_catching_up(); }
-  // Whether the vnode may lack many writes of its own site: it is fetching them, or cannot know yet
+  // Whether the vnode may lack many writes of its own site: it knows of them, or cannot know yet
   // which it has missed. Any single peer may be the only one that has a write, so it needs an
   // announcement from each that is not `suspected`.
   bool lags_behind_site(std::span<const NodeNumber> suspected) const;

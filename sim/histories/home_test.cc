@@ -445,6 +445,26 @@ TEST_CASE_FIXTURE(Cluster, "H5: a rolling restart returns each home, without a f
   CHECK(harness.fallbacks() == 0);
 }
 
+TEST_CASE_FIXTURE(Cluster, "H5: a home does not return while its catch-up keeps timing out") {
+  stop_and_exit(a);
+  for (int i = 0; i < 40; ++i) run(b, "INCR k");
+  harness.link_filter = [this](size_t, size_t to, const pb::PeerMessage& m) {
+    return to == a && (m.has_gossip() || m.has_snapshot_part());
+  };
+  REQUIRE(harness.restart(a).ok());
+  for (int i = 0; i < 200; ++i) {
+    harness.run_for(100);
+    REQUIRE(home(b) != a);
+    REQUIRE(harness.shard(a, 0).stats(0).catching_up_vnodes +
+                harness.shard(a, 1).stats(0).catching_up_vnodes >
+            0);
+  }
+  harness.link_filter = nullptr;
+  harness.run_for(10'000);
+  CHECK(home(b) == a);
+  CHECK(harness.fallbacks() == 0);
+}
+
 TEST_CASE_FIXTURE(Cluster,
                   "H7: a script does not wait for a seal that only other owners have made") {
   ClientRequest create;

@@ -213,6 +213,7 @@ KeyTask Sweeper::make_task(BucketId bucket, std::string_view key, std::string_vi
 }
 
 // Owners are staggered by their position in the owner list, and the first one purges immediately.
+// One that is catching up does not, because each page would delay its merges for the same key.
 bool Sweeper::may_purge(Hlc due_time, Hlc now) const {
   const auto& owners = vnode.roles.all_owners;
   const auto position = std::find(owners.begin(), owners.end(), vnode.self.node) - owners.begin();
@@ -220,6 +221,7 @@ bool Sweeper::may_purge(Hlc due_time, Hlc now) const {
   if (turn.env.buggify(VnodeFaultPoint::kPurgeWithoutStagger)) delay_ms = 0;
   return vnode.roles.is_owner && due_time.ms() + delay_ms <= now.ms() &&
          turn.env.disk.free_space() != FreeSpace::kCritical &&
+         !vnode.has_site_backlog(turn.suspected_peers) &&
          !turn.env.buggify(VnodeFaultPoint::kDelayPurge);
 }
 

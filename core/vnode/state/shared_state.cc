@@ -124,6 +124,20 @@ bool SharedState::has_writes_before(uint64_t partition_version) const {
   });
 }
 
+bool SharedState::has_site_backlog(std::span<const NodeNumber> suspected) const {
+  constexpr uint64_t kMaxDotsInFlight = 16;
+  return std::ranges::any_of(roles.site_peers, [&](NodeNumber peer) {
+    const PeerView* view = peers.find(peer);
+    if (!view || !view->is_complete || contains(suspected, peer) || clock.covers(view->clock))
+      return false;
+    crdt::VnodeClock site_dots;
+    for (const crdt::VnodeClock::Replica& replica : view->clock.replicas()) {
+      if (contains(roles.site_peers, replica.id.node)) site_dots.join(replica);
+    }
+    return site_dots.count_missing(clock) > kMaxDotsInFlight;
+  });
+}
+
 bool SharedState::has_pending_results() const {
   return !roles.is_idempotency_owner && uncommitted.any_group([&](const CommitGroup& group) {
     return std::any_of(

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -135,6 +136,9 @@ struct SharedState {
   // Whether this vnode durably has all writes that its site acknowledged under lower versions
   // (C40).
   bool has_writes_before(uint64_t partition_version) const;
+  // Whether a peer that is not `suspected` has announced more mutations of this site that the vnode
+  // lacks than are usually in flight.
+  bool has_site_backlog(std::span<const NodeNumber> suspected) const;
   // Whether a newer generation of this vnode exists, which means that this one runs from a cloned
   // disk or a restored backup.
   bool is_superseded() const { return status.fence.is_retired(self); }
