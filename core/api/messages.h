@@ -187,7 +187,7 @@ struct KeyList {
   PlacementId placement;
   BucketId bucket = 0;
   std::string after;    // the last key of the previous page (not a cursor); empty: first page
-  uint32_t limit = 0;   // maximum number of keys; 0 requests only KeyListReply::clock_hash
+  uint32_t limit = 0;   // maximum number of keys
   uint64_t now_ms = 0;  // the time at which expiry is evaluated
   HomeRole home_role = HomeRole::kNone;
   uint64_t partition_version = 0;  // checked only for a fallback
@@ -209,9 +209,6 @@ struct KeyListReply {
   // The owners in other sites whose writes of more than a few seconds ago the vnode may lack.
   std::vector<NodeNumber> unsynced_owners = {};
   uint64_t clock_hash = 0;  // of the mutations that the vnode had durably merged before the scan
-
-  // Whether this is the response to a request with a limit of 0.
-  bool is_clock_only() const { return more && keys.empty() && stopped_after.empty(); }
   VORDB_FIELDS(KeyListReply, op, error, keys, more, node, stopped_after, skipped_keys,
                unsynced_owners, clock_hash)
 };

@@ -44,12 +44,6 @@ void add_keys(ListingPart& part, KeyListReply&& reply) {
     part.keys.pop_back();
 }
 
-// Makes the other replicas list their keys too, from the next attempt on.
-void scan_all_replicas(ListingPart& part, NodeNumber self) {
-  part.scans_only_locally = false;
-  std::erase_if(part.responders, [&](NodeNumber node) { return node != self; });
-}
-
 // A listing reads only the replicas of this site (data center). Members of other sites count as
 // missing if their writes may not have arrived here.
 void add_other_sites(ListingState& listing, const std::vector<NodeNumber>& unsynced_owners,
@@ -124,12 +118,6 @@ void KeyLister::request_next_parts(OpId op, std::string after) {
     child.operation = Operation::kListKeys;
     child.placement = {listing.replication_n, uint16_t(listing.next_partition++)};
     child.now_ms = pending.now_ms;
-    // While all clocks have matched, a usable local replica lists the keys for all owners.
-    if (listing.wants_all_replicas && listing.replicas_agree) {
-      const OwnerSets sets = OwnerSets::of(turn.configuration, child.placement, turn.site.id);
-      part.scans_only_locally = (sets.bit(turn.node) & sets.owners & sets.members) != 0 &&
-                                !should_avoid_local(child.placement);
-    }
     child.part = Box<ListingPart>(std::move(part));
     const OpId child_op = shared.requests.insert(std::move(child));
     state_of(op).listing->parts.push_back(child_op);
@@ -187,16 +175,11 @@ void KeyLister::request_at_replicas(OpId op, const OwnerSets& sets, KeyList&& li
   ListingPart& part = *state_of(op).part;
   // An early retry would only add work for an owner that is slow.
   part.retry_us = turn.env.clock.monotonic_us() + timeout_us(Operation::kListKeys, turn) / 4;
-  // The local replica has not responded in time, so the others must list their keys.
-  if (part.scans_only_locally && part.attempts > 0 && !has_node(part.responders, turn.node))
-    scan_all_replicas(part, turn.node);
   if (part.attempts <= kMaxAttempts) ++part.attempts;  // saturates, to avoid an overflow
   if (try_complete_part(op)) return;
   for (const NodeNumber node : sets.nodes) {
     if ((sets.bit(node) & sets.owners & sets.members) == 0 || has_node(part.responders, node))
       continue;
-    // A limit of 0 requests only the hash of the owner's clock.
-    list.limit = part.scans_only_locally && node != turn.node ? 0 : part.limit;
     turn.outbox.push_back(to_owner(node, list, turn));
   }
 }
@@ -206,9 +189,9 @@ void KeyLister::merge_replica_reply(KeyListReply&& reply) {
   const RequestState& pending = state_of(reply.op);
   ListingPart& part = *state_of(reply.op).part;
   const NodeNumber node = node_or_self(reply.node, turn);
-  // Ignore former owners, duplicates, and a mere clock if the owner's keys are needed by now.
+  // Ignore former owners and duplicates.
   if (OwnerSets::of(turn.configuration, pending.placement, turn.site.id).bit(node) == 0 ||
-      has_node(part.responders, node) || (reply.is_clock_only() && !part.scans_only_locally))
+      has_node(part.responders, node))
     return;
   const OpId op = reply.op;
   ListingState& listing = *state_of(part.listing).listing;
@@ -225,14 +208,6 @@ void KeyLister::merge_replica_reply(KeyListReply&& reply) {
   } else if (!has_node(part.failed_nodes, node)) {
     part.failed_nodes.push_back(node);
   }
-  // The local keys do not suffice if the clocks differ or the local replica has failed.
-  if (part.scans_only_locally &&
-      (has_node(part.responders, turn.node) ? !listing.replicas_agree
-                                            : has_node(part.failed_nodes, turn.node))) {
-    scan_all_replicas(part, turn.node);
-    part.attempts = 0;
-    return request_part(op);
-  }
   try_complete_part(op);
 }
 
@@ -245,7 +220,6 @@ bool KeyLister::try_complete_part(OpId op) {
   // A cluster with fewer members than R can still list the bucket.
   const size_t needed = std::clamp<size_t>(sets.max_quorum(), 1, listing.min_responses);
   if (part.responders.size() < needed) return false;
-  if (part.scans_only_locally && !has_node(part.responders, turn.node)) return false;
   std::vector<NodeNumber> missing;
   for (const NodeNumber node : sets.nodes) {
     if ((sets.bit(node) & sets.owners & sets.members) == 0 || has_node(part.responders, node) ||

@@ -4,9 +4,7 @@
 //
 // Each part reads from one owner, with failover to the next. For a Redis scan, that is normally the
 // *home*, the owner that executes the partition's Redis commands (state/home_route.h). With the
-// request's option `all_replicas`, which backups use, a part reads from all reachable owners. A
-// local replica then lists the keys alone if the others report the same vnode clock, and thus have
-// the same writes, much like the digest reads of Apache Cassandra.
+// request's option `all_replicas`, which backups use, a part reads from all reachable owners.
 //
 // The work per page is bounded, so a page that is not the last one may be short or even empty.
 // Owners report how many deleted and expired keys they scanned (`skipped_keys`) and,

@@ -429,57 +429,19 @@ TEST_CASE("coordinator: a listing of all replicas returns their union, and needs
   }
 }
 
-TEST_CASE("coordinator: a listing of all replicas scans only the local one if their clocks agree") {
-  Harness harness({1, 2, 3});
-  ClientRequest request = harness.request(Operation::kListKeys, "lww 2,2");
-  request.all_replicas = true;
-  const ClientId client = harness.submit(request);
-  // Each replica has one key, which is named after its clock.
-  const auto response = [&](NodeNumber node, uint64_t clock) {
-    const KeyList list = harness.take<KeyList>(node);
-    KeyListReply reply{list.op, {}, {}, /*more=*/list.limit == 0, node};
-    if (list.limit != 0) reply.keys = {std::to_string(clock)};
-    reply.clock_hash = clock;
-    return reply;
-  };
-  KeyListReply local = response(1, 7);
-  const KeyListReply second = response(2, 7);
-  KeyListReply third = response(3, 7);
-  REQUIRE(second.keys.size() + third.keys.size() == 0);
-  harness.deliver(second);
-  std::vector<std::string> expected = {"7"};
-  bool agree = false;
-  SUBCASE("the clocks agree") {
-    harness.deliver(third);
-    CHECK_FALSE(harness.has_reply(client));
-    harness.deliver(local);
-    agree = true;
+TEST_CASE("coordinator: a listing of all replicas reports whether their clocks agree") {
+  for (const uint64_t third_clock : {7, 8}) {
+    Harness harness({1, 2, 3});
+    ClientRequest request = harness.request(Operation::kListKeys, "lww 2,2");
+    request.all_replicas = true;
+    const ClientId client = harness.submit(request);
+    for (const NodeNumber node : {1, 2, 3}) {
+      KeyListReply reply{harness.take<KeyList>(node).op, {}, {"key"}, /*more=*/false, node};
+      reply.clock_hash = node == 3 ? third_clock : 7;
+      harness.deliver(reply);
+    }
+    CHECK(harness.reply(client).replicas_agree == (third_clock == 7));
   }
-  SUBCASE("a clock differs") {
-    third.clock_hash = 8;
-    harness.deliver(third);
-    harness.deliver(local);
-    harness.deliver(response(2, 7));
-    harness.deliver(third);  // a duplicate, which has no keys
-    CHECK_FALSE(harness.has_reply(client));
-    harness.deliver(response(3, 8));
-    expected.emplace_back("8");
-  }
-  SUBCASE("the local replica fails") {
-    local.error = ClientError{ErrorCode::kCorrupt, Outcome::kRejected, "", ""};
-    harness.deliver(local);
-    harness.deliver(response(2, 7));
-    harness.deliver(response(3, 7));
-  }
-  SUBCASE("the local replica is silent") {
-    harness.deliver(third);
-    harness.advance_ms(800);
-    harness.deliver(response(2, 7));
-    harness.deliver(response(3, 7));
-    harness.advance_ms(800);
-  }
-  CHECK(harness.reply(client).items == expected);
-  CHECK(harness.reply(client).replicas_agree == agree);
 }
 
 TEST_CASE("coordinator: a key listing queries one owner per partition, and fails over") {

@@ -193,12 +193,9 @@ class Dumper final : RedisKeyReader {
            (!is_redis(now) && (now.ttl_seconds() == 0) != (config().ttl_seconds() == 0));
   }
 
+  // Reads all replicas even if their clocks agree, because a disk may have lost a record (D24).
   // Returns false if the bucket has been deleted.
   bool dump_keys(const pb::KeysResponse& page) {
-    // With R = 1 and W = N, a read that does not ask for all replicas would fail without one.
-    reads_one_replica_ =
-        page.replicas_agree() &&
-        (config().read_quorum() > 1 || config().write_quorum() < config().replication_n());
     if (is_redis(config())) {
       is_bucket_deleted_ = false;
       totals().set_keys(totals().keys() + read({page.keys().begin(), page.keys().end()}));
@@ -208,7 +205,7 @@ class Dumper final : RedisKeyReader {
     std::vector<pb::Request> requests;
     for (const std::string& key : page.keys()) {
       requests.push_back(read_all_replicas(bucket(), key, has_sets ? kMaxFrameItems : 0));
-      choose_replicas(*requests.back().mutable_get());
+      requests.back().mutable_get()->set_r(client_.read_quorum(config()));
     }
     std::vector<size_t> large_sets;
     bool is_deleted = false;
@@ -224,12 +221,6 @@ class Dumper final : RedisKeyReader {
     return !is_deleted && std::all_of(large_sets.begin(), large_sets.end(), [&](size_t index) {
       return dump_large_set(requests[index]);
     });
-  }
-
-  template <typename Read>
-  void choose_replicas(Read& read) const {
-    read.set_all_replicas(!reads_one_replica_);
-    read.set_r(reads_one_replica_ ? 1 : client_.read_quorum(config()));
   }
 
   bool dump_large_set(pb::Request& request) {
@@ -281,7 +272,8 @@ class Dumper final : RedisKeyReader {
     for (const RedisCall& call : calls) {
       pb::RedisRequest& read =
           *requests.emplace_back(redis_request(bucket(), call)).mutable_redis();
-      choose_replicas(read);
+      read.set_all_replicas(true);
+      read.set_r(client_.read_quorum(config()));
       read.set_any_replica(true);
     }
     client_.run(requests, [&](size_t index, const pb::Response& response) {
@@ -328,7 +320,6 @@ class Dumper final : RedisKeyReader {
   pb::DumpHeader header_;
   pb::DumpCheckpoint checkpoint_;   // the next page
   bool is_first_page_ = true;       // of the current bucket in this process
-  bool reads_one_replica_ = false;  // for the keys of the current page
   bool is_bucket_deleted_ = false;  // noticed by run()
   uint64_t done_per_million_ = 0;   // of the current bucket
 };

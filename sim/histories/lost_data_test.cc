@@ -133,6 +133,26 @@ TEST_CASE("D24: a record that one disk has lost is neither served nor spread") {
   }
 }
 
+TEST_CASE("D24: the listings and reads of a backup include a record that one disk has lost") {
+  for (size_t victim = 0; victim < 3; ++victim) {
+    Sites c("aaa");
+    c.create_database();
+    c.redis(0, "SET key value");
+    c.run(0, make_request(Operation::kPut, "key"));
+    c.run_for(3'000);
+    tamper(c, victim, "key");
+    for (ClientRequest request :
+         {make_request(Operation::kListKeys, "", "__default_lww__"),
+          make_request(Operation::kGet, "key"), Sites::redis_request("GET key")}) {
+      request.all_replicas = true;
+      ClientReply reply = c.run(victim, request);
+      for (int retry = 0; retry < 5 && reply.error.code == ErrorCode::kCorrupt; ++retry)
+        reply = c.run(victim, request);
+      CHECK((reply.items.size() == 1 || reply.value.find("value") != std::string::npos));
+    }
+  }
+}
+
 TEST_CASE("H12: a home does not build on a record that its disk has lost or reverted") {
   struct Case {
     std::string first, second, part, command, reply;

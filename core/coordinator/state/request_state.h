@@ -226,11 +226,8 @@ struct ListingPart {
   std::vector<NodeNumber> failed_nodes;
   uint8_t attempts = 0;     // the number of times that the query was sent
   uint64_t clock_hash = 0;  // the hash of the vnode clock in the latest response
-  // Whether only the local replica lists its keys. The others merely report their clocks.
-  bool scans_only_locally = false;
   VORDB_FIELDS(ListingPart, listing, after, limit, tried_owners, home, retry_us, is_done, keys,
-               stopped_after, skipped_keys, responders, failed_nodes, attempts, clock_hash,
-               scans_only_locally)
+               stopped_after, skipped_keys, responders, failed_nodes, attempts, clock_hash)
 };
 
 // Divides the time of a request between the replicas whose responses it has waited for.

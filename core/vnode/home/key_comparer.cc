@@ -60,7 +60,9 @@ uint64_t KeyComparer::begin(const KeyMutation& mutation) {
 template <typename Request, typename Plan>
 uint64_t KeyComparer::begin(const Request& request, const Plan& plan) {
   const Bucket* bucket = turn.configuration.bucket(request.bucket);
-  if (request.quorums.read < 2 || !bucket || !type_of(bucket).accepts(request.operation) ||
+  const bool asks_peers =
+      request.quorums.read >= 2 || (request.quorums.wants_all && vnode.roles.site_receivers > 0);
+  if (!asks_peers || !bucket || !type_of(bucket).accepts(request.operation) ||
       turn.env.knobs.vnode.comparison_wait_us == 0)
     return 0;
   const KeyCache::Coverage cached =
@@ -190,7 +192,7 @@ KeyComparer::Vote KeyComparer::compare(const Comparison& comparison, ComparisonS
 
 // An owner that lags cannot tell a loss from a removal, and must not hold up the command for long.
 void KeyComparer::count_votes(Comparison& comparison) {
-  if (!comparison.own || comparison.peers.empty()) return;
+  if (!comparison.own || (comparison.peers.empty() && comparison.quorum >= 2)) return;
   const bool is_latched = action_of(comparison.task).shares_latch;
   if (is_latched) comparison.own->clock = vnode.clock;
   size_t same = 1;
@@ -205,7 +207,8 @@ void KeyComparer::count_votes(Comparison& comparison) {
     needs_round |= peer.vote == Vote::kPending && peer.responses >= comparison.rounds;
   }
   vnode.needs_scrub |= has_difference;
-  if (same >= comparison.quorum) {
+  // A read of all replicas with R = 1 needs a second vote only if another owner responds.
+  if (same >= std::max<size_t>(comparison.quorum, 2)) {
     const KeyTask& task = comparison.task;
     if (!is_latched &&
         (is_whole_key || !turn.cache.coverage(task.hash, task.bucket, task.key).has_all_members))

@@ -102,8 +102,6 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
       reply.error = bucket ? corrupt_partition() : missing_bucket_error(task.list.bucket);
       break;
     }
-    reply.more = task.list.limit == 0;
-    if (reply.more) break;
     const auto request = [&] { return next_page(*this, task); };
     // Takes `read_result` and clears it, or else issues the read. If that has to wait for the
     // disk, the task is parked and resumes here with the result.

@@ -18,9 +18,9 @@ TEST_CASE("listing: the clock in the response lacks the writes that the scan has
   VnodeHarness harness(/*nodes=*/1);
   harness.disk(1).async_reads = true;
   const auto clock_hash = [&] {
-    const OpId op = harness.begin_listing(1, /*limit=*/0);
-    REQUIRE(harness.last_listing.op == op);  // without a read
-    REQUIRE(harness.last_listing.is_clock_only());
+    const OpId op = harness.begin_listing(1, /*limit=*/10);
+    harness.complete_reads(1);
+    REQUIRE(harness.last_listing.op == op);
     return harness.last_listing.clock_hash;
   };
   harness.put(1, "early", "v");
