@@ -1,4 +1,4 @@
-// All nodes catch up at once (hazard H32). Traffic must grow with the missing data, not with the
+// All nodes catch up at once (hazard 32). Traffic must grow with the missing data, not with the
 // total data, and few snapshots may run concurrently.
 #include <doctest/doctest.h>
 

@@ -83,7 +83,7 @@ TEST_CASE("reordered deltas leave unstripped contexts until the gap is filled") 
   harness.deliver(1);
   harness.run_until_idle(2);
   // Only the second mutation has arrived. Its element is visible, and the first element must not be
-  // treated as removed (docs/testing/fault-model.md, H27).
+  // treated as removed (docs/testing/fault-model.md, hazard 27).
   CHECK(harness.members(2, "s") == Members{"b"});
   harness.deliver_all();
   CHECK(harness.members(2, "s") == Members{"a", "b"});
