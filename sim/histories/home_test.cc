@@ -67,11 +67,10 @@ struct Cluster {
   std::string run(size_t node, const std::string& command) {
     return await(harness.submit(node, redis_request(command)));
   }
-  // Pushes 11,000 elements.
-  void fill_list() {
+  void fill_list(int thousands = 11) {
     std::string push = "RPUSH k";
     for (int i = 0; i < 1000; ++i) push += " old";
-    for (int i = 0; i < 11; ++i) run(a, push);
+    for (int i = 0; i < thousands; ++i) run(a, push);
     harness.run_for(3'000);
   }
   // Starts a handover, and returns a function that tells whether the node may exit.
@@ -152,7 +151,7 @@ TEST_CASE_FIXTURE(Cluster, "H2: a restarted home does not execute while it lacks
 }
 
 TEST_CASE_FIXTURE(Cluster, "R12: a large deletion takes one step, and hides no later fallback") {
-  fill_list();
+  fill_list(2);
   harness.drop_data_from(a);
   harness.sent_messages.clear();
   CHECK(run(a, "DEL k") == ":1\r\n");
@@ -160,8 +159,8 @@ TEST_CASE_FIXTURE(Cluster, "R12: a large deletion takes one step, and hides no l
   CHECK(last_message(a, b, std::mem_fn(&pb::PeerMessage::has_delta)).ByteSizeLong() < 500);
   harness.stop(a);
   harness.run_for(6'000);
-  CHECK(run(b, "RPUSH k new") == ":11001\r\n");
-  CHECK(run(b, "RPUSH k newer") == ":11002\r\n");
+  CHECK(run(b, "RPUSH k new") == ":2001\r\n");
+  CHECK(run(b, "RPUSH k newer") == ":2002\r\n");
   CHECK(run(b, "LRANGE k -3 -2") == "*2\r\n$3\r\nold\r\n$3\r\nnew\r\n");
   harness.drop_filter = nullptr;
   harness.link_filter = nullptr;

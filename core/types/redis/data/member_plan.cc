@@ -19,6 +19,7 @@ constexpr size_t kMinRunElements = 8;
 // The limits of R12. A substitute must have room for a new instance even if it still sees one that
 // the home had emptied. Without a fence, small keys keep the usual merge rules.
 constexpr uint64_t kMaxScannedMembers = 10'000;
+constexpr uint64_t kMaxRemovedMembers = 1'000;
 constexpr uint64_t kMaxUnguardedMembers = 100;
 constexpr ptrdiff_t kMaxHiddenInstances = 2;
 constexpr ptrdiff_t kMaxGuardedInstances = 3;
@@ -133,7 +134,7 @@ void plan_purge(const Selection& selection, const KeyView& key, const MemberCont
 }  // namespace
 
 bool is_worth_hiding(const KeyView& key) {
-  return stored_members(key) > kMaxScannedMembers && live_instances(key) <= kMaxHiddenInstances &&
+  return stored_members(key) > kMaxRemovedMembers && live_instances(key) <= kMaxHiddenInstances &&
          key.has_members_since(Type::kNone, key.replaced_before());
 }
 
