@@ -64,6 +64,17 @@ class ClusterTest(RedisTest):
             client.socket.sendall(encode("INCR", "n"))
             time.sleep(0.005)
 
+    def test_a_shutdown_does_not_split_a_pipeline(self):
+        (client,) = self.start(1)
+        client.socket.sendall(encode("SET", "n", 1) + encode("INCR", "n")[:-3])
+        self.assertEqual(client.read(), ("+", b"OK"))
+        start = time.monotonic()
+        self.nodes[0].process.terminate()
+        time.sleep(0.3)
+        client.socket.sendall(encode("INCR", "n")[-3:])
+        if time.monotonic() - start < 0.8:  # the node waits for 1 s
+            self.assertEqual(client.read(), (":", 2))
+
     def test_a_lock_and_a_counter_are_exact_during_a_rolling_restart(self):
         self.start()[0].call("SET", "guarded", 0)
         pool = failover_pool([node.redis_port for node in self.nodes])

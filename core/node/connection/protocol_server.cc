@@ -3,9 +3,16 @@
 #include <utility>
 
 namespace vordb {
+namespace {
+
+// A shutdown waits at most kMaxPipelineWaitUs for a Redis client to pause for kPipelineGapMs.
+constexpr uint64_t kPipelineGapMs = 100;
+constexpr uint64_t kMaxPipelineWaitUs = 1'000'000;
+
+}  // namespace
 
 ProtocolServer::ProtocolServer(std::shared_ptr<SharedServerState> shared)
-    : shared_(std::move(shared)), timeout_timer_(shared_->loop) {
+    : shared_(std::move(shared)), timeout_timer_(shared_->loop), finish_timer_(shared_->loop) {
   schedule_timeout_check();
 }
 
@@ -78,7 +85,23 @@ void ProtocolServer::stop(bool keeps_serving_probes) {
   is_stopping_ = true;
   shared_->serves_only_probes = keeps_serving_probes && shared_->protocol == Protocol::kHttp;
   shared_->closer.begin_shutdown();
-  shared_->table.for_each([](ServerConnection& connection) { connection.finish(); });
+  finish_connections(shared_->loop.system.steady_us() +
+                     (shared_->protocol == Protocol::kRedis ? kMaxPipelineWaitUs : 0));
+}
+
+// Redis libraries repeat a pipeline on a new connection only if they have got none of its replies.
+// They write its commands one by one, so only a pause shows where it ends.
+void ProtocolServer::finish_connections(uint64_t deadline_us) {
+  const uint64_t now_us = shared_->loop.system.steady_us();
+  bool is_waiting = false;
+  shared_->table.for_each([&](ServerConnection& connection) {
+    if (now_us >= deadline_us || connection.is_idle_for(kPipelineGapMs, now_us))
+      return connection.finish();
+    is_waiting = true;
+  });
+  if (is_waiting)
+    finish_timer_.start(kPipelineGapMs / 5,
+                        [this, deadline_us] { finish_connections(deadline_us); });
 }
 
 bool ProtocolServer::is_drained() const {

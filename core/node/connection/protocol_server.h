@@ -61,8 +61,10 @@ class ProtocolServer {
   void serve(StreamPtr socket);
   void reject(StreamPtr socket, Rejection reason);
   void schedule_timeout_check();
+  void finish_connections(uint64_t deadline_us);
 
   Timer timeout_timer_;
+  Timer finish_timer_;
   std::atomic<size_t> pending_accepts_ = 0;  // clients in their TLS handshake
   bool is_stopping_ = false;
 };

@@ -109,6 +109,10 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   static void return_borrowed_memory(SharedServerState& shared, uint64_t now_us);
   // Whether a request has yet to get its response. Implemented by PipelinedConnection.
   virtual bool has_in_flight() const = 0;
+  bool is_idle_for(uint64_t duration_ms, uint64_t now_us) const {
+    return !has_in_flight() && in_.unread().empty() &&
+           has_expired(last_active_us_, duration_ms, now_us);
+  }
   // Whether the connection was accepted during the shutdown, which does not wait for it.
   bool serves_only_probes() const { return serves_only_probes_; }
 
