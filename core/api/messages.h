@@ -174,8 +174,11 @@ struct KeyReadReply {
   std::string result = {};
   std::string next = {};                        // see ClientReply; empty: last page
   std::vector<NodeNumber> missing_owners = {};  // with OwnerQuorums::wants_all
+
+  bool is_unverified = false;  // `state` is from an unverified copy of another owner (D25)
   VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base,
-               has_version_changed, is_stale, required_bytes, result, next, missing_owners)
+               has_version_changed, is_stale, required_bytes, result, next, missing_owners,
+               is_unverified)
 };
 
 // Coordinator -> vnode: list one page of a bucket's keys in this partition, in storage order.
@@ -235,11 +238,12 @@ struct KeyPush {
 // under the partition version of the request.
 struct KeyAck {
   OpId op = 0;
-  NodeNumber node = 0;       // 0: this node
-  NodeNumber source = 0;     // the node that sent the data
-  bool is_rejected = false;  // partition version mismatch, or `node` could not store the entries
-  bool is_conflict = false;  // rejected because the two replicas differ without a cause (D24)
-  VORDB_FIELDS(KeyAck, op, node, source, is_rejected, is_conflict)
+  NodeNumber node = 0;         // 0: this node
+  NodeNumber source = 0;       // the node that sent the data
+  bool is_rejected = false;    // partition version mismatch, or `node` could not store the entries
+  bool is_conflict = false;    // rejected because the two replicas differ without a cause (D24)
+  bool is_unverified = false;  // `node` has an unverified copy of another owner (D25)
+  VORDB_FIELDS(KeyAck, op, node, source, is_rejected, is_conflict, is_unverified)
 };
 
 // Vnode -> coordinator: the key of this waiter may have elements (core/api/key_interest.h). A lost

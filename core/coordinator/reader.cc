@@ -59,6 +59,7 @@ void add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply
   VORDB_ASSERT(std::has_single_bit(from) && (quorum.reads.responders & from) == 0,
                "a quorum must count each owner once (C14)");
   quorum.reads.responders |= from;
+  if (reply.is_unverified) quorum.reads.copies |= from;
   quorum.reads.responses.push_back(
       OwnerResponse{from, std::move(reply.state), std::move(reply.base), reply.more});
   if (absl::StatusOr<CausalToken> causal_context = decode_token(reply.context);
@@ -196,7 +197,7 @@ void Reader::retry(OpId op) {
     // The owner is late. Try the next one, or settle for the stale response that is already here.
     return quorum.reads.responses.empty() ? read_next_replica(op) : merge_reads(op);
   }
-  if (quorum.reads.wants_all_replicas && try_merge_reads(op)) return;
+  if (quorum.reads.all_replicas_until_us != 0 && try_merge_reads(op)) return;
   // All replicas have responded, but the responses were insufficient. Read them again, because
   // they may have received more data since.
   if ((quorum.sets.members & ~quorum.reads.responders) == 0) return begin_quorum_read(renew_id(op));
@@ -284,6 +285,7 @@ void Reader::begin_quorum_read(OpId op) {
   quorum.clear_responses();
   if (quorum.write) quorum.write->write_back_if_no_op = quorum.write->write_back_always = {};
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
+  quorum.reads.all_replicas_until_us = 0;
   if (quorum.reads.wants_all_replicas) {
     quorum.reads.all_replicas_until_us =
         std::midpoint(turn.env.clock.monotonic_us(), pending.deadline_us);
@@ -451,7 +453,7 @@ void Reader::handle_quorum_read(OpId op, KeyReadReply&& reply) {
     quorum.error = *std::move(reply.error);
     quorum.tried_owners |= bit;  // it would probably reject a mutation too
     // An error adds no response, so it can only end the wait for all replicas.
-    if (!quorum.reads.wants_all_replicas) return;
+    if (quorum.reads.all_replicas_until_us == 0) return;
   } else {
     add_read_response(quorum, bit, std::move(reply));
   }
@@ -466,8 +468,16 @@ bool Reader::try_merge_reads(OpId op) {
   // A read first, which is still running here, has its own rule for when the responses suffice.
   if (quorum.write && quorum.write->mutation.has_read_first)
     return NodeContextTracker(*this).try_complete_read_first(op);
-  if (quorum.reads.wants_all_replicas && awaits_reachable_owner(pending, turn)) {
+  // A copy may repeat the corruption of its source, so the other owners get a chance to contradict.
+  const bool asks_others = quorum.reads.copies != 0 && quorum.responses_needed > 1 &&
+                           quorum.reads.all_replicas_until_us == 0;
+  if (asks_others) {
+    quorum.reads.all_replicas_until_us =
+        turn.env.clock.monotonic_us() + turn.env.knobs.coordinator.read_failover_us;
+  }
+  if (awaits_reachable_owner(pending, turn)) {
     quorum.retry_us = std::min(quorum.retry_us, quorum.reads.all_replicas_until_us);
+    if (asks_others) send_reads(op, quorum.sets.owners & ~quorum.reads.responders);
     return false;
   }
   // Wait until the result includes the writes that the client has seen. The error is for a timeout.

@@ -121,7 +121,8 @@ void Repairer::handle_conflict(OpId op, OwnerMask rejector, OwnerMask sender) {
   // The rejector is outvoted if it is the mutator and rejects a confirmed removal. The sender is
   // outvoted if a majority rejects its removal during the check.
   const bool is_confirmed = check.holders != 0 && quorum.stage == Stage::kRepairingOwner;
-  if (!is_confirmed && !(quorum.reads.is_checking_removal() && is_majority(rejectors, quorum.sets)))
+  if (!is_confirmed && !(quorum.reads.is_checking_removal() &&
+                         is_majority(rejectors & ~quorum.reads.copies, quorum.sets)))
     return;
   quorum.reads.outvoted_owners |= is_confirmed ? rejector : sender;
   quorum.tried_owners |= quorum.reads.outvoted_owners;
@@ -168,7 +169,7 @@ void Repairer::check_push_acks(OpId op) {
   if (quorum.reads.is_checking_removal()) {
     // The removal is valid once all responders that had the write, or a majority, have accepted it.
     if ((quorum.reads.removal_check->contestants & ~holders) != 0 &&
-        !is_majority(holders, quorum.sets))
+        !is_majority(holders & ~quorum.reads.copies, quorum.sets))
       return;
     // An owner also accepts the push if the sender has received a newer write since it responded.
     // The responses would then be outdated, so a client's read is repeated once.
@@ -243,6 +244,7 @@ void Repairer::handle_ack(KeyAck ack) {
   const OwnerMask bit = sets.bit(node_or_self(ack.node, turn)) & sets.members;
   if (bit == 0) return;
   const OwnerMask source = sets.bit(node_or_self(ack.source, turn));
+  if (ack.is_unverified && quorum.reads.is_checking_removal()) quorum.reads.copies |= bit;
   if (ack.is_conflict) return handle_conflict(ack.op, bit, source);
   switch (quorum.stage) {
     case Stage::kMutating:

@@ -171,6 +171,7 @@ void encode_body(const KeyReadReply& from, pb::PeerMessage* out) {
   }
   to_pb(from.base, to->mutable_base());
   to->set_stale(from.is_stale);
+  to->set_unverified(from.is_unverified);
   to->set_result(from.result);
   to->set_next(from.next);
   to->mutable_missing_owners()->Add(from.missing_owners.begin(), from.missing_owners.end());
@@ -222,6 +223,7 @@ void encode_body(const KeyAck& from, pb::PeerMessage* out) {
   to->set_source(from.source);
   to->set_rejected(from.is_rejected);
   to->set_conflict(from.is_conflict);
+  to->set_unverified(from.is_unverified);
 }
 
 void encode_body(const KeyWake& from, pb::PeerMessage* out) {
@@ -358,6 +360,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyReadReply* to) {
   to->node = message.from_node();
   to->base = vector_from_pb(from.base());
   to->is_stale = from.stale();
+  to->is_unverified = from.unverified();
   to->result = from.result();
   to->next = from.next();
   to->missing_owners.assign(from.missing_owners().begin(), from.missing_owners().end());
@@ -415,6 +418,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyAck* to) {
   to->source = or_sender(from.source(), message);
   to->is_rejected = from.rejected();
   to->is_conflict = from.conflict();
+  to->is_unverified = from.unverified();
   return absl::OkStatus();
 }
 

@@ -338,4 +338,32 @@ TEST_CASE("D25: a copy does not confirm its source's loss of a record to a quoru
           ClientReply::Kind::kError);
 }
 
+TEST_CASE("D25: a copy does not confirm its source's loss of a record before its scrub") {
+  Sites c("aa");
+  c.create_bucket({"strict", BucketType::kLww, 0, 3, 2, 2});
+  c.create_database(/*quorum=*/2);
+  constexpr int kLost = 8;
+  for (int i = 0; i < kLost; ++i) {
+    c.run(0, make_request(Operation::kPut, "lost" + std::to_string(i), "strict"));
+    c.redis(0, "SET lost" + std::to_string(i) + " 100");
+  }
+  c.run_for(3'000);
+  tamper(c, 0, "lost");
+  c.link_filter = [](size_t from, size_t, const pb::PeerMessage& m) {
+    return (from == 1 && carries_data(m)) || m.has_scrub_request();
+  };
+  c.add('a');
+  c.run_for(20'000);
+  REQUIRE(entries_of(c, 2, "lost").empty());
+  c.link_filter = [](size_t, size_t, const pb::PeerMessage& m) { return m.has_scrub_request(); };
+  for (int i = 0; i < kLost; ++i) {
+    const std::string key = "lost" + std::to_string(i);
+    ClientRequest get = make_request(Operation::kGet, key, "strict");
+    get.all_replicas = i % 2 == 0;
+    const ClientReply reply = c.run(i % 3, get);
+    CHECK((reply.value == "value" || reply.kind == ClientReply::Kind::kError));
+    CHECK(c.redis(0, "INCR " + key) != ":1\r\n");
+  }
+}
+
 }  // namespace vordb::sim::lost_data_test

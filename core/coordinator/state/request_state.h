@@ -58,12 +58,14 @@ struct RemovalCheck {
 
 // The owners' responses to the read of a key, for a client or before a mutation.
 struct ReadResponses {
-  bool wants_all_replicas = false;     // whether the read waits for every reachable owner
-  uint64_t all_replicas_until_us = 0;  // the monotonic time at which that wait ends
+  bool wants_all_replicas = false;  // whether the read waits for every reachable owner
+  // The monotonic time at which that wait ends, or the one that `copies` have caused; 0: no wait.
+  uint64_t all_replicas_until_us = 0;
   // The writes that the result must include: those that the client or, for a mutation, its node has
   // seen (D19). May be null.
   std::shared_ptr<const CausalToken> causal_context;
   OwnerMask responders = 0;  // the owners that have an item in `responses`
+  OwnerMask copies = 0;      // the owners known to be unverified copies of another one (D25)
   std::vector<OwnerResponse> responses;
   CausalToken merged_token;         // union of the responses' causal contexts
   Box<RemovalCheck> removal_check;  // set once the responses have disagreed on a removal
@@ -71,7 +73,7 @@ struct ReadResponses {
 
   bool is_checking_removal() const { return removal_check && removal_check->holders == 0; }
   VORDB_FIELDS(ReadResponses, wants_all_replicas, all_replicas_until_us, causal_context, responders,
-               responses, merged_token, removal_check, outvoted_owners)
+               copies, responses, merged_token, removal_check, outvoted_owners)
 };
 
 // The progress of a push, in the stages kRepairingOwner and kWritingBack.
@@ -154,7 +156,7 @@ struct QuorumState {
   bool may_be_applied() const { return stage == Stage::kMutating || is_applied(); }
   void clear_responses() {
     reads.removal_check = {};
-    reads.responders = 0;
+    reads.responders = reads.copies = 0;
     reads.responses.clear();
     reads.merged_token = CausalToken{read.placement, {}, {}};
   }

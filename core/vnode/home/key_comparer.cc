@@ -200,7 +200,7 @@ void KeyComparer::count_votes(Comparison& comparison) {
   bool is_whole_key = comparison.own->has_all_members;
   for (auto& [node, peer] : comparison.peers) {
     if (peer.vote == Vote::kPending) peer.vote = compare(comparison, peer);
-    same += peer.vote == Vote::kSame;
+    same += peer.vote == Vote::kSame && node != vnode.unverified_source(turn.options);
     is_whole_key &= peer.vote != Vote::kSame || peer.copy->has_all_members;
     has_difference |= peer.vote == Vote::kDifferent;
     has_suspects |= peer.vote == Vote::kPending;
@@ -286,7 +286,10 @@ void KeyComparer::receive(const pb::CompareRequest& request, NodeNumber from) {
 
 void KeyComparer::plan_copy(KeyTask& task) {
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
-  const bool can_vote = bucket && bucket->is_redis() && vnode.roles.is_serving() &&
+  // A copy and its source do not confirm each other (D25).
+  const NodeNumber requester = action_of(task).requester;
+  const bool is_copy = requester != 0 && requester == vnode.unverified_source(turn.options);
+  const bool can_vote = !is_copy && bucket && bucket->is_redis() && vnode.roles.is_serving() &&
                         vnode.status.is_activated && vnode.status.is_complete &&
                         !vnode.is_disputed(task.bucket, task.key);
   const Selection selection{.members = action_of(task).members,

@@ -282,6 +282,7 @@ void Reader::send_reply(ReadTask& task, const std::shared_ptr<const KeyState>& s
     reply.state = state;
     reply.context = make_causal_token(*state, expiry_now_ms, *task.token, may_be_newer);
     reply.base = std::move(task.base);
+    reply.is_unverified = vnode.unverified_source(turn.options) != 0;
   } else if (has_uncommitted_renewal(vnode, read.bucket, read.key, *state, expiry_now_ms)) {
     return vnode.uncommitted.newest_group()->deferred_reads.push_back(std::move(read));
   } else {

@@ -42,6 +42,7 @@ void AckSender::send_ack(const AckWaiter& waiter, bool is_rejected) {
   ack.op = waiter.op;
   ack.source = waiter.source;
   ack.is_rejected = is_rejected;
+  ack.is_unverified = vnode.unverified_source(turn.options) != 0;
   if (turn.env.buggify(VnodeFaultPoint::kDuplicateAck)) reply_to(waiter, ack);
   reply_to(waiter, ack);
 }

@@ -28,9 +28,11 @@ class AckSender : Component {
   void send_ack(const AckWaiter& waiter, bool is_rejected);
   // Rejects data that lacks a write which no mutation has removed (D24).
   void send_conflict(const AckWaiter& waiter) {
-    reply_to(
-        waiter,
-        KeyAck{.op = waiter.op, .source = waiter.source, .is_rejected = true, .is_conflict = true});
+    reply_to(waiter, KeyAck{.op = waiter.op,
+                            .source = waiter.source,
+                            .is_rejected = true,
+                            .is_conflict = true,
+                            .is_unverified = vnode.unverified_source(turn.options) != 0});
   }
 
  private:

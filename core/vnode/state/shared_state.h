@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/api/node_options.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
 #include "core/cluster/config/configuration.h"
@@ -89,6 +90,13 @@ struct SharedState {
       watched_entries.erase(entry_name_hash(entry_name(task.bucket, task.key, subkey)));
   }
 
+  // The owner of which this vnode is a copy that awaits its scrub, or 0 (D25).
+  NodeNumber unverified_source(const NodeOptions& options) const {
+    return status.copied_from != 0 && options.scrub_interval_ms != 0 &&
+                   contains(roles.owners, status.copied_from)
+               ? status.copied_from
+               : 0;
+  }
   // The keys, cut to kMaxDisputedKeyBytes, in which this unverified copy and its source differ from
   // another owner. The copy must not confirm its source's version (D25).
   static constexpr size_t kMaxDisputedKeyBytes = 1024;
