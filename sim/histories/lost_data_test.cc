@@ -318,27 +318,7 @@ TEST_CASE("D25: a copy and its source do not outvote an intact replica") {
   CHECK(total(c, &ShardStats::scrub_unresolved_keys) != 0);
 }
 
-TEST_CASE("D25: a copy does not confirm its source's loss of a record to a quorum read") {
-  Sites c("aa");
-  c.create_bucket({"strict", BucketType::kLww, 0, 3, 2, 2});
-  c.run(0, make_request(Operation::kPut, "lost", "strict"));
-  c.run_for(3'000);
-  tamper(c, 0, "lost");
-  c.link_filter = [](size_t from, size_t, const pb::PeerMessage& m) {
-    return from == 1 && carries_data(m);
-  };
-  c.add('a');
-  c.run_for(20'000);
-  c.link_filter = nullptr;
-  c.start_scrub(2);
-  c.run_for(20'000);
-  REQUIRE(entries_of(c, 2, "lost").empty());
-  for (size_t node = 0; node < 3; ++node)
-    CHECK(c.run(node, make_request(Operation::kGet, "lost", "strict")).kind ==
-          ClientReply::Kind::kError);
-}
-
-TEST_CASE("D25: a copy does not confirm its source's loss of a record before its scrub") {
+TEST_CASE("D25: a copy does not confirm its source's loss of a record") {
   Sites c("aa");
   c.create_bucket({"strict", BucketType::kLww, 0, 3, 2, 2});
   c.create_database(/*quorum=*/2);
@@ -356,6 +336,12 @@ TEST_CASE("D25: a copy does not confirm its source's loss of a record before its
   c.run_for(20'000);
   REQUIRE(entries_of(c, 2, "lost").empty());
   c.link_filter = [](size_t, size_t, const pb::PeerMessage& m) { return m.has_scrub_request(); };
+  SUBCASE("before its scrub") {}
+  SUBCASE("after its scrub") {
+    c.link_filter = nullptr;
+    c.start_scrub(2);
+    c.run_for(20'000);
+  }
   for (int i = 0; i < kLost; ++i) {
     const std::string key = "lost" + std::to_string(i);
     ClientRequest get = make_request(Operation::kGet, key, "strict");

@@ -321,7 +321,9 @@ TaskStatus KeyComparer::make_copy(KeyTask& task, ReadResult* read_result) {
     if (!vnode.is_erased()) respond(action, copy);
   } else if (Comparison* comparison = find_pending(action.id)) {
     comparison->own = std::move(copy);
-    comparison->own ? count_votes(*comparison) : conclude(*comparison, /*has_passed=*/true);
+    comparison->own
+        ? count_votes(*comparison)
+        : conclude(*comparison, /*has_passed=*/!vnode.is_disputed(task.bucket, task.key));
   }
   return action.shares_latch ? TaskStatus::kRejected : TaskStatus::kFinished;
 }
