@@ -148,6 +148,10 @@ Task rename(Job& job, Arguments args) {
     ArgumentList value;
     std::string_view encoded = source.reply.value;
     if (!take_command(encoded, &value)) co_return fail(source.error());
+    // kTargetScript would delete the target before it fails.
+    if (constexpr size_t kLimit = types::kMaxCollectionKeyBytes;
+        value[2] != "set" && args[2].size() > kLimit)
+      co_return fail(encode_error(oversize_error(kCollectionKeyName, args[2].size(), kLimit)));
     // The target of a repetition is this command's own.
     ArgumentList on_target{"eval", kTargetScript, "1", args[2], is_nx && attempt == 0 ? "nx" : ""};
     on_target.insert(on_target.end(), value.begin() + 1, value.end());

@@ -170,7 +170,7 @@ std::string Session::admission_error(const Command& command, Arguments arguments
     if (total > kSmallTransactionBytes && !host.try_make_room())
       return "OOM too many large requests are buffered; try again later";
   }
-  return bytes > kMaxKeyBytes ? size_error(command, arguments) : std::string();
+  return bytes > types::kMaxCollectionKeyBytes ? size_error(command, arguments) : std::string();
 }
 
 std::optional<ClientError> Session::authorize_queued(const Command& command, Arguments arguments) {

@@ -18,6 +18,7 @@
 #include "core/tool/command_error.h"
 #include "core/tool/dump_json.h"
 #include "core/tool/redis_records.h"
+#include "core/types/layout.h"
 #include "core/types/redis/data/number_text.h"
 #include "core/wire/client_convert.h"
 
@@ -330,6 +331,8 @@ void DumpReader::validate(const std::string& bucket_name, pb::DumpRecord& record
   } else if (record.key().empty() || !is_utf8(record.key()) ||
              !std::all_of(record.elements().begin(), record.elements().end(), is_utf8)) {
     fail("a key must not be empty, and keys and elements must be valid UTF-8");
+  } else if (!record.elements().empty() && record.key().size() > types::kMaxCollectionKeyBytes) {
+    fail(fmt::format("the key of a set may have at most {} bytes", types::kMaxCollectionKeyBytes));
   } else if (record.expires_at() > Hlc::kMaxMs) {
     fail(fmt::format("expires_at must be at most {}", Hlc::kMaxMs));
   }

@@ -195,7 +195,8 @@ std::string check_redis_size_limits(const pb::DumpRecord& record) {
   const auto check = [&](const char* what, const std::string& bytes, size_t limit) {
     if (bytes.size() > limit) problem = fmt::format("has {} of more than {} bytes", what, limit);
   };
-  check("a name", record.key(), redis::kMaxKeyBytes);
+  check("a name", record.key(),
+        record.has_value() ? redis::kMaxKeyBytes : types::kMaxCollectionKeyBytes);
   check("a value", record.value(), redis::kMaxValueBytes);
   for (const std::string& member : record.elements())
     check("a member", member, redis::kMaxMemberBytes);

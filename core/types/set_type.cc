@@ -73,6 +73,12 @@ class SetType final : public Collection {
     const bool is_update =
         request.operation == Operation::kSetAdd || request.operation == Operation::kSetRemove;
     if (is_update && request.elements.empty()) return missing_element("send 1 to 1,000 elements");
+    if (request.operation == Operation::kSetAdd && request.key.size() > kMaxCollectionKeyBytes) {
+      return ClientError{
+          ErrorCode::kBadRequest, Outcome::kRejected,
+          "the key has " + std::to_string(request.key.size()) + " bytes",
+          "the key of a set may have at most " + std::to_string(kMaxCollectionKeyBytes)};
+    }
     return std::nullopt;
   }
 

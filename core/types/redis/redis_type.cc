@@ -196,9 +196,13 @@ class RedisType final : public DataType {
 
   std::optional<ClientError> validate(const ClientRequest& request) const override {
     const Program& program = request.parsed.parse<Program>(request.value);
-    if (program.is_valid() && program.runs_as_mutation() == mutates(request.operation))
-      return std::nullopt;
-    return malformed_error();
+    if (!program.is_valid() || program.runs_as_mutation() != mutates(request.operation))
+      return malformed_error();
+    // The size limits apply to the arguments, which in the binary protocol may name another key.
+    const std::string_view key = redis::client_key(request.key);
+    if (key.size() > kMaxCollectionKeyBytes && !program.adds_members_only_to(key))
+      return malformed_error();
+    return std::nullopt;
   }
 
   MemberPlan plan_members(const Selection& selection, const MemberContext& context) const override {

@@ -91,6 +91,11 @@ Selection scan_for(const Command& command, Arguments arguments, std::string_view
   }
 }
 
+bool adds_members(const Command& command) {
+  return command.has(Command::kAddsData) &&
+         (command.group == CommandGroup::kHash || command.member_type() != Type::kHash);
+}
+
 }  // namespace
 
 void add_scan(Selection& all, const Selection& next) {
@@ -141,7 +146,10 @@ std::string size_error(const Command& command, Arguments arguments) {
   if (command.name.starts_with("eval")) check("script", arguments[1], kMaxScriptBytes);
   // SCRIPT LOAD checks the syntax with an EVAL_RO that adds a short prefix, which must fit too.
   if (command.name == "script|load") check("script", arguments[2], kMaxScriptBytes - 16);
-  for (const std::string_view key : keys_of(command, arguments)) check("key", key, kMaxKeyBytes);
+  for (const std::string_view key : keys_of(command, arguments)) {
+    if (adds_members(command)) check(kCollectionKeyName, key, types::kMaxCollectionKeyBytes);
+    check("key", key, kMaxKeyBytes);
+  }
   for_each_named_member(command, arguments, [&](std::string_view name) {
     if (command.member_type() != Type::kSortedSet)
       check("member or field name", name, kMaxMemberBytes);
@@ -201,8 +209,8 @@ bool lists_members(const Command& command) {
 Program::Program(std::string_view encoded) {
   size_t members = 0;
   std::string error;
-  // kMaxKeyBytes is the lowest size limit, so the arguments of a smaller program need no check.
-  const bool is_large = encoded.size() > kMaxKeyBytes;
+  // This is the lowest size limit, so the arguments of a smaller program need no check.
+  const bool is_large = encoded.size() > types::kMaxCollectionKeyBytes;
   // This leaves room for the largest value with the longest field name and key.
   if (encoded.size() > kMaxTransactionOnKeyBytes) return;
   while (!encoded.empty()) {
@@ -226,6 +234,13 @@ Program::Program(std::string_view encoded) {
   }
   is_valid_ = !steps_.empty() && (resume_.empty() || !is_transaction()) &&
               (members <= kMaxProgramMembers || distinct_members() <= kMaxProgramMembers);
+}
+
+bool Program::adds_members_only_to(std::string_view key) const {
+  return std::ranges::all_of(steps_, [&](const Step& step) {
+    return !(adds_members(*step.command) || step.command->has(Command::kScript)) ||
+           first_key(*step.command, step.arguments) == key;
+  });
 }
 
 size_t Program::distinct_members() const {

@@ -38,6 +38,8 @@ inline constexpr size_t kMaxTransactionOnKeyBytes = kMaxValueBytes + 2 * kMaxMem
 inline constexpr size_t kMaxScriptBytes = 256 << 10;
 // The number of members that a command names or pushes, or the count of SPOP. It is at least 1.
 size_t member_count(const Command& command, Arguments arguments);
+// The `what` of oversize_error() for types::kMaxCollectionKeyBytes.
+inline constexpr std::string_view kCollectionKeyName = "key of a hash, list, set or sorted set";
 // Returns the error for something of `bytes` bytes that exceeds `limit`.
 std::string oversize_error(std::string_view what, size_t bytes, size_t limit);
 // Returns the error for a key, member or value that exceeds its size limit, or an empty string.
@@ -102,6 +104,8 @@ class Program {
   bool runs_as_mutation() const {
     return has(Command::kWrites) || has(Command::kScript) || has(Command::kChecksWatch);
   }
+  // Whether all scripts, and all commands that add members, name this key.
+  bool adds_members_only_to(std::string_view key) const;
   bool returns_data() const;  // whether a command needs the permission `read`
   // Whether the stored data or the replies can be much larger than the commands (MutationTraits).
   bool may_expand() const;
