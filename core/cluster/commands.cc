@@ -342,9 +342,12 @@ void Commands::run_flushes(Context& ctx) {
   const FailureDetector& detector = ctx.liveness.detector();
   for (PendingFlush& flush : std::exchange(flushes_, {})) {
     const uint64_t waited_us = ctx.now_us() - flush.since_us;
-    std::vector<NodeNumber> available = {ctx.self()}, live = {ctx.self()};
+    std::vector<NodeNumber> available, live = {ctx.self()};
+    // A handover ends only when the configuration has stopped changing.
+    if (!ctx.node.is_stopping()) available.push_back(ctx.self());
     for (const Member& m : ctx.config().members) {
       if (!ctx.node.is_peer(m) || !detector.peer_health().is_available(m.node)) continue;
+      if (detector.health_of(m.node).is_stopping) continue;  // it may exit before it confirms
       available.push_back(m.node);
       if (detector.silence_us(m.node, ctx.now_us()) <= waited_us) live.push_back(m.node);
     }
@@ -360,7 +363,7 @@ void Commands::run_flushes(Context& ctx) {
       respond({Requester::Kind::kClient, flush.change.op, flush.change.shard},
               ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                           "replacing the database would delete the later writes of these "
-                          "members, which do not respond: " +
+                          "members, which are stopping or do not respond: " +
                               missing,
                           "start or remove them, or empty the database with FLUSHDB"},
               ctx);
