@@ -408,6 +408,34 @@ TEST_CASE("C41: a flush that a member has not confirmed has an unknown outcome")
   CHECK(error.message.ends_with(": n3"));
 }
 
+TEST_CASE("C41: a database is not replaced while a member may exit before it confirms that") {
+  Sites c("aaa");
+  c.create_database();
+  c.change_cluster(2, {ClusterChange::Kind::kStop, 2, ""});
+  c.run_for(1'000);
+  const ClientRequest flush = make_request(Operation::kRedisFlush, "", "redis-0");
+  for (const size_t node : {0, 2})
+    CHECK(c.run(node, flush).error.message.ends_with("do not respond: n3"));
+}
+
+TEST_CASE("B1: a flush makes the blocked clients of its database renew their waiters") {
+  Sites c("aaa");
+  c.create_database();
+  const auto suspend = [&](const char* database, uint64_t id) {
+    ClientRequest request = make_request(Operation::kRedisWait, "", database);
+    request.amount = id * (kWaiterIndexMask + 1);
+    request.limit = 1000;
+    return c.submit(1, request);
+  };
+  for (const ClientId until_renewal = suspend("redis-0", 1); !c.reply(until_renewal);)
+    c.run_for(kTickMs);
+  const ClientId flushed = suspend("redis-0", 2), other = suspend("redis-1", 3);
+  CHECK(c.succeeds(0, make_request(Operation::kRedisFlush, "", "redis-0")));
+  c.run_for(kTickMs);
+  CHECK(c.reply(flushed));
+  CHECK_FALSE(c.reply(other));
+}
+
 TEST_CASE("C41: the commands that overlap a flush succeed") {
   for (const auto& [layout, quorum] : {std::pair{"a", 1}, {"aaa", 1}, {"aaa", 2}}) {
     Sites c(layout);

@@ -30,8 +30,10 @@ void WaitTable::suspend(const ClientRequest& request, Turn& turn) {
   // All clients renew in the same tick, so that their requests share messages and wake-ups.
   const uint64_t now_us = turn.env.clock.monotonic_us();
   const uint64_t renewal_us = (now_us / kWaiterRenewalUs + 1) * kWaiterRenewalUs;
+  const Bucket* bucket = turn.configuration.bucket(request.bucket);
   waits_[request.amount] = {request.client,
-                            std::min(renewal_us, now_us + uint64_t{request.limit} * 1000)};
+                            std::min(renewal_us, now_us + uint64_t{request.limit} * 1000),
+                            bucket ? bucket->id : 0};
 }
 
 void WaitTable::wake(uint64_t waiter, Turn& turn) {
@@ -48,7 +50,9 @@ void WaitTable::tick(Turn& turn) {
   std::erase_if(early_wakes_, is_due);
   // A reply may cause the client's next request, so the table is updated first.
   std::vector<ClientId> due;
-  for (const auto& row : waits_) {
+  for (auto& row : waits_) {
+    if (row.second.bucket != 0 && !turn.configuration.bucket(row.second.bucket))
+      row.second.end_us = now_us;
     if (is_due(row)) due.push_back(row.second.client);
   }
   std::erase_if(waits_, is_due);

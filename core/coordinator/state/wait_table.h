@@ -28,7 +28,8 @@ class WaitTable {
   struct Wait {
     ClientId client = 0;
     uint64_t end_us = 0;  // monotonic time
-    VORDB_FIELDS(Wait, client, end_us)
+    BucketId bucket = 0;  // a flush replaces it, and thereby drops the waiters
+    VORDB_FIELDS(Wait, client, end_us, bucket)
   };
   // A wake-up can overtake the reply to the read that has registered the waiter.
   struct EarlyWake {
