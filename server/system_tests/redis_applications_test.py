@@ -56,7 +56,7 @@ SIDEKIQ_APPLICATION = """
 require 'sidekiq'
 Redis.silence_deprecations = true
 Sidekiq.options[:poll_interval_average] = 1
-Sidekiq.redis = {url: ENV['REDIS_URL'], reconnect_attempts: 20, reconnect_delay: 0.05}
+Sidekiq.redis = {url: ENV['REDIS_URL'], reconnect_attempts: 20, reconnect_delay: 0.05, network_timeout: 120}
 class Job
   include Sidekiq::Worker
   sidekiq_retry_in { 1 }
