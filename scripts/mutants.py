@@ -5,6 +5,7 @@ docs/testing/mutants.md describes the patch format, the verdicts and the exit co
 """
 
 import argparse
+import concurrent.futures
 import fcntl
 import hashlib
 import json
@@ -14,6 +15,7 @@ import shutil
 import statistics
 import subprocess
 import sys
+import threading
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
@@ -106,7 +108,7 @@ class Runner:
     """Builds mutants in a copy of the source tree, and compares them with the unmodified programs."""
 
     def __init__(self, options):
-        self.options, self.baselines = options, set()
+        self.options, self.baselines, self.build_lock = options, set(), threading.Lock()
         names = set(require("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0"))
         digest = hashlib.sha256()
         for name in sorted(name for name in names if (ROOT / name).is_file()):
@@ -133,17 +135,22 @@ class Runner:
         return contents
 
     def build(self, mutant, program):
-        if program not in self.baselines:
-            require("ninja", "-C", BUILD, "-j", self.options.jobs, program)
-            shutil.copy(BUILD / "bin" / program, WORK / program)
-            self.baselines.add(program)
-        try:
-            require("git", "apply", mutant.path, cwd=COPY)
-            require("ninja", "-C", BUILD, "-j", self.options.jobs, program)
-        finally:
-            for name in mutant.files:
-                self.restore(name)
-        return BUILD / "bin" / program, WORK / program
+        """Returns the mutated and the unmodified program. The former lasts until this thread's next call."""
+        mutated = WORK / threading.current_thread().name / program
+        mutated.parent.mkdir(exist_ok=True)
+        with self.build_lock:
+            if program not in self.baselines:
+                require("ninja", "-C", BUILD, "-j", self.options.jobs, program)
+                shutil.copy(BUILD / "bin" / program, WORK / program)
+                self.baselines.add(program)
+            try:
+                require("git", "apply", mutant.path, cwd=COPY)
+                require("ninja", "-C", BUILD, "-j", self.options.jobs, program)
+            finally:
+                for name in mutant.files:
+                    self.restore(name)
+            shutil.copy(BUILD / "bin" / program, mutated)
+        return mutated, WORK / program
 
     def run_check(self, mutant, kind, text):
         """Returns the verdict, a description, and the number of seeds that a kill has needed."""
@@ -210,16 +217,24 @@ def run_mutants(mutants, options):
         saved = {"source_hash": runner.source_hash, "mutants": {}}
     # This order minimizes recompilation.
     mutants.sort(key=lambda mutant: (any(name.endswith(".h") for name in mutant.files), mutant.files))
-    remaining = len(mutants)
-    for mutant in mutants:
+    remaining, earlier = len(mutants), {} if options.rerun else dict(saved["mutants"])
+
+    def run_in_time(mutant):
         if time.monotonic() - started > 60 * options.minutes:
-            break
-        if options.rerun or saved["mutants"].get(mutant.name, {}).get("hash") != mutant.hash:
-            saved["mutants"][mutant.name] = {"hash": mutant.hash, "checks": {}}
-        runner.run_mutant(mutant, saved["mutants"][mutant.name]["checks"])
-        options.out.write_text(json.dumps(saved, indent=1) + "\n")
-        verdicts += saved["mutants"][mutant.name]["checks"].values()
-        remaining -= 1
+            return None
+        result = earlier.get(mutant.name, {})
+        checks = dict(result["checks"]) if result.get("hash") == mutant.hash else {}
+        runner.run_mutant(mutant, checks)
+        return {"hash": mutant.hash, "checks": checks}
+
+    # Most builds compile one file, so the next mutant is built while the checks of one run.
+    with concurrent.futures.ThreadPoolExecutor(min(options.jobs, 2), "worker") as pool:
+        for mutant, result in zip(mutants, pool.map(run_in_time, mutants)):
+            if result:
+                saved["mutants"][mutant.name] = result
+                options.out.write_text(json.dumps(saved, indent=1) + "\n")
+                verdicts += result["checks"].values()
+                remaining -= 1
     counts = {name: sum(verdict[0] == name for verdict in verdicts) for name in ("killed", "survived", "error")}
     median = statistics.median([verdict[2] for verdict in verdicts if verdict[2]] or [0])
     print(f"Checks: {counts['killed']} killed, {counts['survived']} survived, {counts['error']} errors. "

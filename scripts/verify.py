@@ -98,7 +98,8 @@ class Verification:
 
     def mutants(self):
         """Returns the first killing check of each mutant, or None for a survivor."""
-        path = self.directory / "mutants.json"
+        # These results stay valid until a source file or a patch changes.
+        path = self.directory.parent / "mutants.json"
         status = subprocess.call([str(word) for word in (
             ROOT / "scripts/mutants.py", "-o", path, "--jobs", self.options.jobs, "--seconds", self.options.mutant_seconds,
             "--minutes", self.minutes_left())])
