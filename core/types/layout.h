@@ -23,7 +23,7 @@ namespace vordb::types {
 
 // The limit on a key that has members, such as a set. The record of each member repeats the key, so
 // all work on members grows with its size.
-inline constexpr size_t kMaxCollectionKeyBytes = 4096;
+inline constexpr size_t kMaxCollectionKeyBytes = 1024;
 
 // The facts about a type that the vnode and the coordinator need.
 struct Layout {

@@ -730,7 +730,7 @@ components:
       name: key
       in: path
       required: true
-      description: Up to 65,535 bytes of UTF-8, or 4,096 for a set.
+      description: Up to 65,535 bytes of UTF-8, or 1,024 for a set.
       schema: { type: string, minLength: 1 }
     w:
       name: w

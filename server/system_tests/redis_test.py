@@ -91,11 +91,11 @@ class CommandTest(RedisTest):
 
     def test_a_long_key_cannot_get_members_because_each_would_repeat_it(self):
         node = self.start_cluster(1)[0]
-        client, key = self.connect(node.redis_port), "k" * 4097
+        client, key = self.connect(node.redis_port), "k" * 1025
         self.assertEqual([client.call("SADD", key[1:], "a"), client.call("SET", key, "v")], [1, b"OK"])
         for command in (["SADD", key, 1], ["HINCRBY", key, 1, 1], ["RPUSH", key, 1], ["ZADD", key, 1, 1], ["RENAME", key[1:], key],
                         ["EVAL", "return redis.call('LPUSH', KEYS[1], 1)", 1, key]):
-            self.assertIn("the limit is 4096", client.call(*command), command[0])
+            self.assertIn("the limit is 1024", client.call(*command), command[0])
         self.assertEqual(client.call("GET", key), b"v")
         self.assertEqual([node.request("POST", f"/set/{name}/add", {"element": "a"}).status for name in (key, key[1:])], [400, 200])
 

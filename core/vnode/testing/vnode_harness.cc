@@ -564,11 +564,12 @@ void VnodeHarness::resend_increment(NodeNumber node, const std::string& key,
   mutate(node, std::move(m));
 }
 
-OpId VnodeHarness::redis_write(NodeNumber node, BucketId bucket, std::string_view commands) {
+OpId VnodeHarness::redis_write(NodeNumber node, BucketId bucket, std::string_view commands,
+                               std::string_view key) {
   KeyMutation m;
   m.bucket = bucket;
   m.operation = Operation::kRedisWrite;
-  m.key = redis::stored_key("k");
+  m.key = redis::stored_key(key);
   m.value = encode_inline_commands(commands);
   return mutate(node, std::move(m));
 }

@@ -70,8 +70,9 @@ class VnodeHarness {
   // Like increment_idempotent(), but from the coordinator on node 2, which always uses the same
   // operation ID. Calls after the first are therefore resends.
   void resend_increment(NodeNumber node, const std::string& key, const std::string& token);
-  // Runs Redis commands, given as for encode_inline_commands(), on the key "k".
-  OpId redis_write(NodeNumber node, BucketId bucket, std::string_view commands);
+  // Runs Redis commands, given as for encode_inline_commands(), on `key`.
+  OpId redis_write(NodeNumber node, BucketId bucket, std::string_view commands,
+                   std::string_view key = "k");
   // Returns all durable entries of the Redis key "k".
   KeyState redis_entries(NodeNumber node, BucketId bucket);
   // The timestamp of the mutation's successful reply; 0 if it has not replied or has failed.

@@ -439,6 +439,22 @@ TEST_CASE("redis: small commands that write large values wait for earlier commit
   CHECK(redis::KeyView(state, 0).string()->text().size() == 7'000'008);  // the offset + 8 times x
 }
 
+TEST_CASE("redis: commands whose members repeat a long key wait for earlier commits") {
+  RedisOwners owners;
+  std::string push = "RPUSH k";
+  for (int i = 0; i < 1000; ++i) push += " x";
+  std::vector<OpId> ops;
+  while (ops.size() < 20)  // each writes 1 MB of keys
+    ops.push_back(owners.harness.redis_write(1, owners.bucket, push, std::string(1000, 'k')));
+  owners.harness.flush(1);
+  owners.harness.complete_reads(1);
+  owners.harness.flush(1);
+  while (owners.harness.ack_timestamp(ops[0]) == 0) owners.harness.make_one_durable(1);
+  CHECK(owners.harness.ack_timestamp(ops.back()) == 0);
+  owners.harness.run_until_idle(1);
+  CHECK(owners.harness.ack_timestamp(ops.back()) != 0);
+}
+
 TEST_CASE("redis: a deletion that outlasts its timeout reports its progress") {
   RedisOwners owners(/*step_entries=*/2);
   owners.run_everywhere(1, "SADD k a b c d e f g h i j k l");

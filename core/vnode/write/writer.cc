@@ -15,6 +15,13 @@
 
 namespace vordb::vnode {
 
+namespace {
+
+// Whether the key, which each changed entry repeats, is larger than the fixed cost of an entry.
+bool has_long_key(const KeyMutation& mutation) { return mutation.key.size() > 256; }
+
+}  // namespace
+
 using crdt::Dot;
 using crdt::Entry;
 
@@ -116,7 +123,8 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
        .allows_blind_writes = vnode.allows_blind_writes(),
        .is_disk_low = mutate.is_disk_low,
        .watch_id = vnode.observers.watch_id(task.hash, vnode.roles.home.epoch)});
-  charge_budget(edit.expanded_bytes);
+  charge_budget(edit.expanded_bytes +
+                (has_long_key(mutation) ? mutation.key.size() * edit.changes.size() : 0));
   // Comparison: the members that it has found on the disk must equal those of a read quorum (H12).
   if (mutation.quorums.read > 1 && must_compare_ranges(task, edit)) {
     gate_.await_comparison(std::move(task));
@@ -262,7 +270,7 @@ bool Writer::has_timed_out(const MutateTask& mutate) const {
 bool Writer::must_wait_for_budget(const MutateTask& mutate, const Bucket& bucket) const {
   return turn.background_limits.expansions.must_wait(mutate.waiting_since_us,
                                                      turn.env.clock.monotonic_us()) &&
-         (mutate.waiting_since_us != UINT64_MAX ||
+         (mutate.waiting_since_us != UINT64_MAX || has_long_key(mutate.mutation) ||
           types::data_type(bucket).traits(mutate.mutation, bucket).may_expand);
 }
 
