@@ -117,8 +117,23 @@ Task keep_of_type(Job& job, std::string_view type, KeyPage* page) {
   co_await job.send_all(all.size(), make, take);
 }
 
-// Deletes the keys one by one, which spares the writes of unreachable members (C41).
+ClientRequest flush_request(const Job& job, std::string_view database) {
+  ClientRequest request = job.session.make_database_request(Operation::kRedisFlush);
+  request.bucket = database;
+  return request;
+}
+
+bool lacks_member(const ClientReply& reply) {
+  return reply.kind == ClientReply::Kind::kError && reply.error.code == ErrorCode::kUnavailable &&
+         reply.error.outcome == Outcome::kRejected;
+}
+
+// Deletes the keys one by one, which spares the writes of unreachable members (C41). That is slow,
+// so it replaces the database after all if they return.
 Task delete_keys(Job& job, std::string_view database, std::string* error) {
+  constexpr uint64_t kFlushRetryUs = 1'000'000;
+  const SessionHost& host = job.session.host;
+  uint64_t retry_us = host.monotonic_us() + kFlushRetryUs;
   KeyPage page;
   const auto make = [&](size_t i) {
     ClientRequest request = job.request({"del", page.keys[i]});
@@ -130,9 +145,18 @@ Task delete_keys(Job& job, std::string_view database, std::string* error) {
     return error->empty();
   };
   do {
+    if (host.monotonic_us() >= retry_us) {
+      ClientReply reply;
+      co_await job.send(flush_request(job, database), &reply);
+      if (!lacks_member(reply)) {
+        *error = std::move(reply.value);
+        co_return;
+      }
+      retry_us = host.monotonic_us() + kFlushRetryUs;
+    }
     co_await list_page(job, page.next, kFullScanPage, &page, database);
     // A node without a majority can neither list nor write a database that was never opened (H9).
-    if (job.session.host.configuration().bucket(database)) *error = page.error;
+    if (host.configuration().bucket(database)) *error = page.error;
     co_await job.send_all(page.keys.size(), make, take);
   } while (error->empty() && page.next != 0);
 }
@@ -219,15 +243,10 @@ Task flush(Job& job, Arguments args) {
   }
   if (names.empty()) names.push_back(database_name(0));
   std::string error;
-  const auto make = [&](size_t i) {
-    ClientRequest request = job.session.make_database_request(Operation::kRedisFlush);
-    request.bucket = names[i];
-    return request;
-  };
+  const auto make = [&](size_t i) { return flush_request(job, names[i]); };
   std::vector<size_t> rejected;
   const auto take = [&](size_t i, ClientReply& reply) {
-    if (reply.kind == ClientReply::Kind::kError && reply.error.code == ErrorCode::kUnavailable &&
-        reply.error.outcome == Outcome::kRejected) {
+    if (lacks_member(reply)) {
       rejected.push_back(i);
     } else if (error.empty()) {
       error = reply.value;

@@ -3,7 +3,9 @@
 #include <doctest/doctest.h>
 
 #include <deque>
+#include <functional>
 
+#include "core/api/key_cursor.h"
 #include "core/coordinator/load/admission.h"
 
 namespace vordb::redis::job_test {
@@ -12,6 +14,11 @@ namespace vordb::redis::job_test {
 class Host final : public SessionHost {
  public:
   size_t capacity = SIZE_MAX;
+  std::function<ClientReply(Operation)> serve = [](Operation) {
+    return to_client_reply("$1\r\nv\r\n");
+  };
+  uint64_t now_us = 0;
+  Configuration cluster;
 
   std::string call(const std::vector<std::string_view>& command) {
     session_.start(/*command_id=*/0, command, encode_command(command));
@@ -19,11 +26,11 @@ class Host final : public SessionHost {
       for (size_t served = 0; !waiting_.empty(); waiting_.pop_front()) {
         ClientReply reply =
             served++ < capacity
-                ? to_client_reply("$1\r\nv\r\n")
+                ? serve(waiting_.front().second)
                 : ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected,
                                            coordinator::kOverloadedMessage, ""});
         reply.operation = Operation::kRedisRead;
-        session_.complete(waiting_.front(), std::move(reply));
+        session_.complete(waiting_.front().first, std::move(reply));
       }
       session_.resume_jobs();
     }
@@ -31,16 +38,18 @@ class Host final : public SessionHost {
   }
 
  private:
-  void submit(uint32_t tag, ClientRequest&&) override { waiting_.push_back(tag); }
+  void submit(uint32_t tag, ClientRequest&& request) override {
+    waiting_.emplace_back(tag, request.operation);
+  }
   void respond(uint32_t, std::string_view reply) override { reply_ = reply; }
   void end_connection() override {}
   bool try_make_room() override { return true; }
   bool is_ready() const override { return true; }
   bool fails_health_checks() const override { return false; }
   bool have_blocking_pops_ended() const override { return false; }
-  const Configuration& configuration() const override { return configuration_; }
+  const Configuration& configuration() const override { return cluster; }
   uint64_t wall_us() const override { return 0; }
-  uint64_t monotonic_us() const override { return 0; }
+  uint64_t monotonic_us() const override { return now_us; }
   uint64_t random() override { return 0; }
   void with_services(absl::FunctionRef<void(NodeServices&)>) override {}
   std::function<void()> make_waker() override { return {}; }
@@ -61,9 +70,8 @@ class Host final : public SessionHost {
   std::map<std::string, std::string> parameters() const override { return {}; }
   bool set_parameter(const std::string&, std::string_view) override { return false; }
 
-  Configuration configuration_;
   Session session_{*this, {}};
-  std::deque<uint32_t> waiting_;
+  std::deque<std::pair<uint32_t, Operation>> waiting_;
   std::string reply_;
 };
 
@@ -76,6 +84,24 @@ TEST_CASE("redis job: reads that are shed behind those of the same command are s
   CHECK(host.call(mget) == expected);
   host.capacity = 0;
   CHECK(host.call(mget).starts_with("-CLUSTERDOWN the node is overloaded"));
+}
+
+TEST_CASE("redis job: FLUSHDB stops deleting keys one by one when the members have returned") {
+  Host host;
+  host.cluster.ring_size = 64;
+  uint32_t pages = 0;
+  host.serve = [&](Operation operation) {
+    ClientReply reply;
+    if (operation == Operation::kRedisScan) {
+      host.now_us += 400'000;
+      if (++pages < 64) reply.next = make_key_cursor(pages, "");
+    } else if (pages < 5) {
+      reply = ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected, "away", ""});
+    }
+    return reply;
+  };
+  CHECK(host.call({"flushdb"}) == "+OK\r\n");
+  CHECK(pages == 6);
 }
 
 TEST_CASE("redis job: the arguments of a transaction are limited") {
