@@ -25,10 +25,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # variables of coroutines.
   target_compile_options(vordb_flags INTERFACE -Wno-restrict -Wno-maybe-uninitialized
     -Wno-subobject-linkage)
-  if(VORDB_SANITIZE MATCHES thread)
-    # Asio's reference counts use fences, and g++ warns that ThreadSanitizer does not model them.
-    target_compile_options(vordb_flags INTERFACE -Wno-tsan)
-  endif()
 endif()
 
 if(VORDB_SANITIZE)

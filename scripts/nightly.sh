@@ -38,11 +38,11 @@ tests() {
 step_asan() { build asan && tests ctest --test-dir build/asan; }
 
 # Only code that uses threads is tested; core and sim have none. With the address randomization of recent
-# kernels, g++ 12's ThreadSanitizer cannot map its shadow memory, so setarch -R disables randomization.
+# kernels, ThreadSanitizer cannot map its shadow memory, so setarch -R disables randomization.
 step_tsan() {
   local fixed=()
   setarch -R true 2>/dev/null && fixed=(setarch -R)
-  build tsan vordb vordb-cli vordb-bench vordb-sim io_test server_test properties_test &&
+  scripts/install_deps.sh llvm && build tsan vordb vordb-cli vordb-bench vordb-sim io_test server_test properties_test &&
     tests "${fixed[@]}" ctest --test-dir build/tsan -L '^(io|server|properties)$' \
       -E 'swarm: .*seeds|chaos scenarios|mutants: '
 }

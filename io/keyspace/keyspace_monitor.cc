@@ -101,7 +101,7 @@ void keep_if_large(std::vector<LargestKeys::Key>& largest, const KeySize& key) {
   if (largest.size() > kLargestKeysPerBucket) largest.pop_back();
 }
 
-// Continues the walk until `deadline_us`. cmake/tsan.supp refers to this function by name.
+// Continues the walk until `deadline_us`.
 void search_partition(KeyWalker& walker, uint64_t deadline_us,
                       std::vector<LargestKeys::Key>& largest) {
   walker.walk(kSearchEntriesPerKey, [&](const KeySize& key) {
@@ -110,8 +110,7 @@ void search_partition(KeyWalker& walker, uint64_t deadline_us,
   });
 }
 
-// Estimates the share of `node` in one bucket. Blocks on the disk. cmake/tsan.supp refers to this
-// function by name.
+// Estimates the share of `node` in one bucket. Blocks on the disk.
 pb::BucketUsageReport estimate_usage(RocksStore& store, const Configuration& configuration,
                                      NodeNumber node, const Bucket& bucket) {
   std::vector<KeyWalker> walkers;

@@ -79,8 +79,7 @@ rocksdb::Status read_range(rocksdb::DB& db, const rocksdb::ReadOptions& base,
   return it->status();
 }
 
-// Returns nullopt if the read needs device I/O and `tier` forbids it. cmake/tsan.supp refers to
-// this function by name.
+// Returns nullopt if the read needs device I/O and `tier` forbids it.
 std::optional<ReadResult> read_store(RocksStore& store, const ReadRequest& request,
                                      const rocksdb::Snapshot* snapshot, rocksdb::ReadTier tier) {
   rocksdb::ReadOptions options;
