@@ -104,7 +104,7 @@ TEST_CASE("redis O3: a replica merges a run of list elements with one read") {
 KeyEntry create_and_lose_row(RedisOwners& owners, const char* command) {
   owners.run_everywhere(1, command);
   owners.harness.quiesce(/*rounds=*/8);
-  const KeyEntry row = live_rows(owners, 2).at(1);
+  KeyEntry row = live_rows(owners, 2).at(1);
   const std::string key = record_of(owners, row.subkey);
   REQUIRE(std::erase_if(owners.harness.disk(2).records(),
                         [&](const auto& record) { return record.first.second == key; }) == 1);
