@@ -777,7 +777,7 @@ components:
       name: X-Vordb-Context
       in: header
       description: The causal context from an earlier response for the same key.
-      schema: { type: string, maxLength: 4096 }
+      schema: { type: string, maxLength: 5464 }
     idempotencyKey:
       name: Idempotency-Key
       in: header

@@ -185,11 +185,12 @@ TEST_CASE("http: context and idempotency headers") {
   HttpFixture fixture;
   RawClient client(fixture.port);
   fixture.thread.run([&] { fixture.backend.hold_requests = true; });
-  client.send(request("PUT", "/kv/key", R"({"value":"v"})",
-                      "X-Vordb-Context: _w\r\nidempotency-key: tok\r\n"));
+  client.send(
+      request("PUT", "/kv/key", R"({"value":"v"})",
+              "X-Vordb-Context: " + std::string(5461, '_') + "w\r\nidempotency-key: tok\r\n"));
   fixture.wait_for_requests(1);
   fixture.thread.run([&] {
-    CHECK(fixture.backend.requests[0].context == "\xff");
+    CHECK(fixture.backend.requests[0].context == std::string(4096, '\xff'));
     CHECK(fixture.backend.requests[0].request_token == "tok");
     ClientReply reply;
     reply.context = "\xfe";
@@ -198,7 +199,7 @@ TEST_CASE("http: context and idempotency headers") {
   CHECK(read_http_response(client).has_header("X-Vordb-Context: _g"));
   for (const std::string& header :
        {std::string("X-Vordb-Context: !!\r\n"),
-        "X-Vordb-Context: " + std::string(4097, 'a') + "\r\n", std::string("Idempotency-Key: \r\n"),
+        "X-Vordb-Context: " + std::string(5463, 'A') + "\r\n", std::string("Idempotency-Key: \r\n"),
         "Idempotency-Key: " + std::string(65, 'k') + "\r\n",
         std::string("Idempotency-Key: a\r\nIdempotency-Key: b\r\n")}) {
     RawClient rejected(fixture.port);

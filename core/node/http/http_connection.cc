@@ -15,6 +15,7 @@
 #include "core/node/http/http_head.h"
 #include "core/node/http/static_files.h"
 #include "core/node/http/web_page_guard.h"
+#include "core/storage/causal_token.h"
 
 namespace vordb {
 
@@ -132,7 +133,7 @@ bool HttpConnection::validate_head() {
   if (!problem) problem = read_single_header(head, "Idempotency-Key", &key);
   context_.clear();
   if (!problem && context &&
-      (context->size() > 4096 || !absl::WebSafeBase64Unescape(*context, &context_))) {
+      (!absl::WebSafeBase64Unescape(*context, &context_) || context_.size() > kMaxTokenBytes)) {
     problem = HeadError{
         400, "invalid X-Vordb-Context; send the value from an earlier response unchanged"};
   }
