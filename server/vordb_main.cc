@@ -167,13 +167,6 @@ bool clear_data_dir(const Settings& settings, io::DataDir& dir, spdlog::logger& 
   return true;
 }
 
-// Ends the data directory's exemption from the exposure check. A failure is only a warning, because
-// a full disk must not prevent startup.
-void try_end_exemption(const Settings& settings, spdlog::logger& log) {
-  const absl::Status status = end_exemption(settings.data_dir);
-  if (!status.ok()) log.warn("{}", std::string(status.message()));
-}
-
 // Reloads the settings. Applies log_level and logs the changed settings that require a restart.
 void reload_settings(const std::vector<std::string>& arguments, Settings* running,
                      spdlog::logger& log) {
@@ -288,8 +281,7 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     return 1;
   }
   const AddressScope scope = widest_scope(**addresses);
-  const bool exempt = !config.fresh_start && is_exempt(settings.data_dir);
-  const ExposureCheck exposure = check_exposure(settings, scope, exempt);
+  const ExposureCheck exposure = check_exposure(settings, scope);
   if (exposure.blocks_startup) {
     log->error("{}", exposure.message);
     return 2;
@@ -308,8 +300,6 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     return 1;
   }
   if (config.fresh_start && !clear_data_dir(settings, *dir, *log)) return 1;
-  // Must precede the creation of a store, which would otherwise appear exempt after a crash.
-  if (!exempt) try_end_exemption(settings, *log);
   io::RuntimeOptions options = runtime_options(settings, dir->store_path(), *descriptors);
   options.host = (*addresses)->front().to_string();
   options.accept_log_loss = config.accept_log_loss;
@@ -319,10 +309,6 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
     log->error("cannot start: {}", std::string(status.message()));
     return 1;
   }
-  // Only after a successful start: after a failed one, the operator must be able to revert to the
-  // previous settings.
-  if (exempt && (scope != AddressScope::kPublic || exposure.missing_protections.empty()))
-    try_end_exemption(settings, *log);
   if (const absl::Status status = store_node_id(settings); !status.ok())
     log->warn("{}", std::string(status.message()));
   announce_startup(settings, runtime.redis_port(), *log);

@@ -3,18 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <filesystem>
 
-#include "io/access/secret_file.h"
 #include "io/net/asio.h"
-#include "io/rocks/data_dir.h"
 
 namespace vordb::server {
 namespace {
 
 namespace ip = boost::asio::ip;
-
-constexpr const char* kGuardFile = "/GUARDED";
 
 AddressScope address_scope(const ip::address& address) {
   if (address.is_loopback()) return AddressScope::kLoopback;
@@ -37,7 +32,7 @@ AddressScope widest_scope(const io::IpAddresses& addresses) {
   return widest;
 }
 
-ExposureCheck check_exposure(const Settings& settings, AddressScope scope, bool exempt) {
+ExposureCheck check_exposure(const Settings& settings, AddressScope scope) {
   ExposureCheck exposure;
   if (scope == AddressScope::kLoopback) return exposure;
   std::vector<std::string> remedies;
@@ -54,7 +49,7 @@ ExposureCheck check_exposure(const Settings& settings, AddressScope scope, bool 
   check(settings.admin_secret_file.empty(), "users",
         "set admin_secret_file (vordb-cli secret admin.secret)");
   exposure.blocks_startup =
-      !remedies.empty() && scope == AddressScope::kPublic && !settings.insecure && !exempt;
+      !remedies.empty() && scope == AddressScope::kPublic && !settings.insecure;
   check(settings.accept_plaintext, "plaintext",
         "unset accept_plaintext once all connections are encrypted");
   if (remedies.empty()) return exposure;
@@ -65,17 +60,6 @@ ExposureCheck check_exposure(const Settings& settings, AddressScope scope, bool 
       fmt::join(remedies, ", "),
       exposure.blocks_startup ? "; or set insecure = true to allow this" : "");
   return exposure;
-}
-
-bool is_exempt(const std::string& data_dir) {
-  std::error_code ignored;
-  return std::filesystem::exists(io::DataDir::store_path_in(data_dir), ignored) &&
-         !std::filesystem::exists(data_dir + kGuardFile, ignored);
-}
-
-absl::Status end_exemption(const std::string& data_dir) {
-  const absl::Status created = io::create_file(data_dir + kGuardFile, "", 0644);
-  return absl::IsAlreadyExists(created) ? absl::OkStatus() : created;
 }
 
 }  // namespace vordb::server

@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/status/statusor.h"
 #include "io/net/host_lookup.h"
 #include "server/common/settings.h"
 
@@ -29,13 +28,7 @@ struct ExposureCheck {
   bool blocks_startup = false;
 };
 
-// Checks the security settings for an address of `scope`. `exempt` turns a rejection into a
-// warning, so that an upgrade from a version without this check does not stop a running cluster.
-ExposureCheck check_exposure(const Settings& settings, AddressScope scope, bool exempt);
-
-// Returns whether the data directory predates this check: it holds a store, but lacks the marker
-// file that end_exemption() creates.
-bool is_exempt(const std::string& data_dir);
-absl::Status end_exemption(const std::string& data_dir);
+// Checks the security settings for an address of `scope`.
+ExposureCheck check_exposure(const Settings& settings, AddressScope scope);
 
 }  // namespace vordb::server

@@ -14,12 +14,10 @@ TEST_CASE("exposure: addresses are classified as loopback, private or public in 
     CHECK_MESSAGE(widest_scope(io::resolve_host(host).value()) == AddressScope::kPublic, host);
 }
 
-TEST_CASE(
-    "exposure: a public address requires all security files, unless insecure is set or the node is "
-    "exempt") {
+TEST_CASE("exposure: a public address requires all security files, unless insecure is set") {
   Settings secured;
   secured.cluster_secret_file = secured.tls_cert_file = secured.admin_secret_file = "file";
-  CHECK(check_exposure(secured, AddressScope::kPublic, false).message == "");
+  CHECK(check_exposure(secured, AddressScope::kPublic).message == "");
   const auto only_warns = [](const ExposureCheck& exposure) {
     return !exposure.blocks_startup && exposure.missing_protections.size() == 1;
   };
@@ -27,15 +25,14 @@ TEST_CASE(
        {&Settings::cluster_secret_file, &Settings::tls_cert_file, &Settings::admin_secret_file}) {
     Settings lacking = secured;
     lacking.*file = "";
-    CHECK(check_exposure(lacking, AddressScope::kPublic, false).blocks_startup);
-    CHECK(check_exposure(lacking, AddressScope::kLoopback, false).missing_protections.empty());
-    CHECK(only_warns(check_exposure(lacking, AddressScope::kPrivate, false)));
-    CHECK(only_warns(check_exposure(lacking, AddressScope::kPublic, true)));
+    CHECK(check_exposure(lacking, AddressScope::kPublic).blocks_startup);
+    CHECK(check_exposure(lacking, AddressScope::kLoopback).missing_protections.empty());
+    CHECK(only_warns(check_exposure(lacking, AddressScope::kPrivate)));
     lacking.insecure = true;
-    CHECK(only_warns(check_exposure(lacking, AddressScope::kPublic, false)));
+    CHECK(only_warns(check_exposure(lacking, AddressScope::kPublic)));
   }
   secured.accept_plaintext = true;
-  CHECK(only_warns(check_exposure(secured, AddressScope::kPublic, false)));
+  CHECK(only_warns(check_exposure(secured, AddressScope::kPublic)));
 }
 
 }  // namespace vordb::server::exposure_test

@@ -136,7 +136,7 @@ TEST_CASE(
   cluster.wait_until_stable({1, 2});
 }
 
-TEST_CASE("security: a new node will not start unprotected, and an upgraded node only warns") {
+TEST_CASE("security: a node starts unprotected on a public address only if insecure is set") {
   TempDir dir;
   // More shards than CPUs would add a warning to the log.
   NodeProcess node(dir.path() + "/data", {"--shards", "1"});
@@ -156,22 +156,12 @@ TEST_CASE("security: a new node will not start unprotected, and an upgraded node
   CHECK(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 200);
   CHECK(fails_to_start(exposed));
 
-  REQUIRE(std::filesystem::remove(node.data_dir() + "/GUARDED"));
-  std::vector<std::string> fresh = exposed;
-  fresh.emplace_back("--fresh_start");
-  CHECK(fails_to_start(fresh));
-  for (int starts = 0; starts < 2; ++starts) {
-    node.start(exposed);
-    CHECK(has_substring(node.http("GET", "/status").body,
-                        R"("insecure":["cluster_secret","tls","users"])"));
-    CHECK(has_substring(node.http("GET", "/metrics").body, "\nvordb_insecure 1"));
-    CHECK(node.http("GET", "/kv/k").status == 200);
-    node.kill_hard();
-  }
+  node.start({"--host", "0.0.0.0", "--advertise", "127.0.0.1", "--insecure", "true"});
+  CHECK(has_substring(node.http("GET", "/status").body,
+                      R"("insecure":["cluster_secret","tls","users"])"));
+  CHECK(has_substring(node.http("GET", "/metrics").body, "\nvordb_insecure 1"));
+  CHECK(node.http("GET", "/kv/k").status == 200);
   CHECK(has_substring(node.log(), "it is not fully secured: set cluster_secret_file"));
-  node.start();
-  node.reload("SIGHUP");
-  CHECK(fails_to_start(exposed));
 }
 
 TEST_CASE(
