@@ -51,6 +51,12 @@ if [ "$1" = --state ]; then
   seed=$(sqlite3 -readonly "$2" "SELECT seed $of")
   [ -n "$seed" ] || usage "$2 has no run with the signature $signature"
   sqlite3 -readonly "$2" "SELECT scenario $of" >"$out/scenario.json"
+  # A swarm of drawn scenarios stores its command line instead. Each commit must run the same draw.
+  if grep -q '^vordb-sim run --random --seed 0' "$out/scenario.json"; then
+    overrides=$(sed '1s/^vordb-sim run --random --seed 0//' "$out/scenario.json")
+    xargs "$top/build/release/bin/vordb-sim" run --random --seed "$seed" --print-scenario \
+      <<<"$overrides" >"$out/scenario.json" || usage "cannot draw the scenario; run \`make sim\` at the swarm's commit"
+  fi
 else
   [ -f "$1" ] || usage "$1 is not a scenario file"
   [[ $2 =~ ^[0-9]+$ ]] || usage "$2 is not a seed"
