@@ -244,7 +244,7 @@ class Loader {
         kCliUnknown, "UNVERIFIED",
         fmt::format("{} counters may have wrong values, because a replica is unreachable",
                     counter_count(state_.unverified_counters())),
-        "Restart or remove the node that `vordb-cli cluster members` shows as down.");
+        "Restart or remove the node that `vordb-cli cluster members` shows as not connected.");
   }
 
   static uint64_t hash_of(const pb::DumpData& data, uint64_t previous) {

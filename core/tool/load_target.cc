@@ -195,7 +195,7 @@ void LoadTarget::check_buckets(const std::vector<BucketLoad>& loads, const std::
   }
   if (!loads.empty() && client_.initial_buckets().disk_full())
     throw CommandError(kCliRejected, "DISK_FULL",
-                       "the node has less free disk space than min_free_mb",
+                       "the node has less free disk space than its reserve (min_free_mb)",
                        "Free some disk space.");
 }
 
@@ -243,7 +243,7 @@ void LoadTarget::check_space(const std::vector<BucketLoad>& loads) {
     if (free >= reserve + needed) continue;
     throw CommandError(
         kCliRejected, "DISK_FULL",
-        fmt::format("{} has {} MiB of free disk space, but needs {} MiB for min_free_mb and "
+        fmt::format("{} has {} MiB of free disk space, but needs {} MiB for its reserve and "
                     "about {} MiB for the new data",
                     member.value("node_id", ""), free >> 20, reserve >> 20, needed >> 20),
         "Free some disk space, or load fewer buckets at a time. Nothing has been deleted.");

@@ -145,10 +145,11 @@ void append_disk_families(const DiskBacklog& disk, const StoreStats& store,
          double(disk.bytes));
   append("vordb_disk_free_bytes", "Free space on the data_dir volume.", kGauge,
          double(store.free_bytes));
-  append("vordb_disk_reserve_bytes",
-         "Free space below which writes that add data are rejected: min_free_mb plus twice the "
-         "size of the replication log.",
-         kGauge, double(store.reserve_bytes));
+  append(
+      "vordb_disk_reserve_bytes",
+      "Free space below which writes that add data are rejected: min_free_mb plus four times the "
+      "size of the replication log.",
+      kGauge, double(store.reserve_bytes));
   append("vordb_store_write_stall_seconds_total",
          "Time during which RocksDB delayed or stopped writes, in seconds.", kCounter,
          double(store.write_stall_us) / 1e6);
@@ -180,7 +181,7 @@ void append_usage_families(const NodeStats& node, std::vector<MetricFamily>* fam
   families->push_back(single_value_family("vordb_disk_used_bytes", "Size of the store's files.",
                                           MetricType::Gauge, double(node.disk_bytes)));
   families->push_back(single_value_family("vordb_slow_requests_total",
-                                          "Requests that took longer than slow_request_ms.",
+                                          "Requests that took at least slow_request_ms.",
                                           MetricType::Counter, double(node.slow_requests)));
   MetricFamily unsupported =
       family("vordb_redis_unsupported_total",

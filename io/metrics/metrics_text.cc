@@ -96,7 +96,7 @@ std::string render_metrics(const std::vector<ShardSample>& samples, const NodeSt
       request_durations(sum),
       single_value_family("vordb_unavailable_responses_total",
                           "Requests that failed with HTTP status 503, or with its equivalent in "
-                          "the binary protocol.",
+                          "the binary or Redis protocol.",
                           kCounter, double(sum.unavailable_responses())),
       per_protocol("vordb_connections", "Open client connections.", kGauge, sum,
                    &Connections::open),

@@ -114,13 +114,15 @@ const Setting kTable[] = {
      .min = 1,
      .max = 9,
      .description =
-         "Default number of replicas that must persist a write before it is acknowledged (W)."},
+         "Default number of replicas that must persist a write before it is acknowledged (W). The "
+         "Redis databases 0 to 15 start with 1; see `vordb-cli bucket update`."},
     {.name = "default_read_quorum",
      .group = "Bucket defaults",
      .member = &S::default_read_quorum,
      .min = 1,
      .max = 9,
-     .description = "Default number of replicas that must respond to a read (R)."},
+     .description = "Default number of replicas that must respond to a read (R). The Redis "
+                    "databases 0 to 15 start with 1."},
 
     {.name = "durability",
      .group = "Storage",
@@ -219,7 +221,8 @@ const Setting kTable[] = {
      .min = 0,
      .max = 30 * kDayMs,
      .description = "Interval between scrubs, which compare all entries of a partition across its "
-                    "replicas, in ms; 0 = only on demand (`vordb-cli scrub start`)."},
+                    "replicas, in ms; 0 = only on demand (`vordb-cli scrub start`), which also "
+                    "leaves new replicas unverified."},
     {.name = "shutdown_delay_ms",
      .group = "Cluster",
      .member = &S::shutdown_delay_ms,

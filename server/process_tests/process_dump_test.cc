@@ -306,7 +306,7 @@ TEST_CASE("dump: a cluster that loses members keeps its data and its backup, and
 
   if (f.restart_with_full_disk(3)) {
     f.cluster.wait_until_stable({1, 2, 3});
-    check_failure(run(f.node(), replace + " --bucket most"), 3, "MiB for min_free_mb");
+    check_failure(run(f.node(), replace + " --bucket most"), 3, "MiB for its reserve");
   }
 
   f.node(3).kill_hard();

@@ -156,7 +156,7 @@ TEST_CASE("security: a node starts unprotected on a public address only if insec
   CHECK(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 200);
   CHECK(fails_to_start(exposed));
 
-  node.start({"--host", "0.0.0.0", "--advertise", "127.0.0.1", "--insecure", "true"});
+  node.start({"--host", "0.0.0.0", "--advertise", "127.0.0.1", "--insecure"});
   CHECK(has_substring(node.http("GET", "/status").body,
                       R"("insecure":["cluster_secret","tls","users"])"));
   CHECK(has_substring(node.http("GET", "/metrics").body, "\nvordb_insecure 1"));

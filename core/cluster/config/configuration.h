@@ -123,7 +123,7 @@ struct SitePartition {
 
 // Each site has its own owners of a partition, but all share its version and handoffs (S1).
 struct Partition {
-  // The epoch of the last change to an owner list, an idempotency owner or a home.
+  // The epoch of the last change to an owner list, an idempotency owner, a home or a quorum.
   uint64_t partition_version = 0;
   std::vector<SitePartition> sites = {};  // indexed by SiteId
   // Former owners that have not yet reported that they have handed off all their data. They are not

@@ -12,7 +12,7 @@ struct StoreStats {
   uint64_t compaction_debt_bytes = 0;
   uint64_t aborted_compactions = 0;  // compactions aborted for lack of free space
   uint64_t free_bytes = 0;
-  uint64_t reserve_bytes = 0;            // the setting min_free_mb, in bytes
+  uint64_t reserve_bytes = 0;            // min_free_mb plus room for the replication log
   LatencyHistogram sync_durations = {};  // latency of write-ahead log syncs
 };
 

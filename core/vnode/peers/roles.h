@@ -15,7 +15,7 @@ namespace vordb::vnode {
 
 struct Roles {
   uint64_t epoch = 0;              // sequence number of the configuration
-  uint64_t partition_version = 0;  // epoch of the last change to the partition's owners
+  uint64_t partition_version = 0;  // Partition::partition_version
   uint64_t move_epoch = 0;         // epoch at which the current move began; 0: not moving
   SiteId site = 0;                 // this node's site
   // This site's owners before and after the move. Nodes that were removed from the cluster stay in

@@ -354,7 +354,7 @@ constexpr Command kCommands[] = {
      "", "Starts queueing commands."},
     {"exec", 1, Command::kChangesSession | Command::kNotQueued, kTransactions, kNoKeys, kHeader,
      nullptr, procedure::exec, "",
-     "Runs the queued commands. If all use one key, they are atomic or fail without effect. "
+     "Runs the queued commands. If all use one key, they are atomic within the size limits. "
      "Commands on the whole database, such as `DBSIZE` and `KEYS`, count as several keys."},
     {"discard", 1, Command::kNotQueued, kTransactions, kNoKeys, kHeader, nullptr,
      procedure::discard, "", "Discards the queued commands."},

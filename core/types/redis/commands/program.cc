@@ -160,7 +160,7 @@ std::string size_error(const Command& command, Arguments arguments) {
 
 ClientError too_large_error() {
   return {ErrorCode::kTooLarge, Outcome::kRejected, "the command involves too much data",
-          "specify fewer members, or use SSCAN or HSCAN"};
+          "specify fewer members, use SSCAN or HSCAN, or delete the key with a separate DEL"};
 }
 
 ClientReply to_client_reply(std::optional<std::string> result) {
