@@ -25,7 +25,7 @@ SEEDS_CROSS ?= 100
 SCENARIO ?= --random
 # make verify: options of scripts/verify.py, such as --minutes 30.
 VERIFY_FLAGS ?=
-# make bench: a Kvrocks program to include in the comparison of three nodes.
+# make bench: a Kvrocks program to include in the comparisons with Redis.
 KVROCKS ?=
 # make swarm and make properties: the part of the work for this machine, as i/n.
 SHARD ?= 1/1
@@ -156,10 +156,10 @@ coverage: deps ## Print the line coverage of `make test` per directory
 .PHONY: bench
 bench: deps ## Run YCSB and overload benchmarks on one and three nodes, and compare with Redis
 	@scripts/install_deps.sh bench
-	$(call build_preset,release-lto,vordb vordb-bench vordb-cli)
-	build/release-lto/bin/vordb-bench report
-	scripts/compare_redis.sh build/release-lto/bin
-	scripts/compare_replicated.sh build/release-lto/bin "$(KVROCKS)"
+	$(call build_preset,release,vordb vordb-bench vordb-cli)
+	build/release/bin/vordb-bench report
+	scripts/compare_replicated.sh build/release/bin "$(KVROCKS)"
+	scripts/redis_benchmark.sh build/release/bin "$(KVROCKS)"
 
 .PHONY: nightly
 nightly: deps ## Run sanitizers, long simulations and the soak test; STEP=tsan runs one step

@@ -236,11 +236,9 @@ step_compilers() {
 }
 
 step_bench() {
-  build release-lto vordb vordb-bench vordb-cli &&
-    limited 3600 build/release-lto/bin/vordb-bench report --seconds 1 &&
-    limited 3600 build/release-lto/bin/vordb-bench all --start-nodes 1 --seconds 1 &&
-    limited 3600 scripts/compare_redis.sh build/release-lto/bin &&
-    limited 3600 scripts/compare_replicated.sh build/release-lto/bin
+  build release vordb vordb-bench vordb-cli &&
+    limited 3600 build/release/bin/vordb-bench all --start-nodes 1 --seconds 1 &&
+    limited 3600 make bench
 }
 
 # Three nodes under load, kills and pauses for 20 minutes, or SOAK_SECONDS.
