@@ -171,14 +171,16 @@ void JobQueueLoad::disconnect(Client& client) {
   client = {};
 }
 
-// Some workers discard an unread job when any of their connections ends.
+// Some workers discard an unread job when any of their connections ends. The connection that has
+// carried the job ends later than an idle one, so each connection counts as one of every worker's.
 void JobQueueLoad::on_end(Client& client) {
   const SimNode& node = host_.machine(client.machine);
-  if (is_prompt_ && node.is_up() && node.is_stopping() &&
-      now_us_ < client.last_job_us + kMinTimeForJobUs) {
+  const uint64_t last_job_us = last_jobs_us_[client.machine];
+  if (is_prompt_ && node.is_up() && node.is_stopping() && last_job_us != 0 &&
+      now_us_ < last_job_us + kMinTimeForJobUs) {
     findings_.record_violation(
         Property::kRedisJobDelivery,
-        absl::StrCat("n", client.machine, " stopped ", (now_us_ - client.last_job_us) / 1000,
+        absl::StrCat("n", client.machine, " stopped ", (now_us_ - last_job_us) / 1000,
                      " ms after it gave a job to a worker"));
   }
   disconnect(client);
@@ -267,7 +269,7 @@ void JobQueueLoad::on_pop(Client& client, const RedisValue& reply) {
   }
   client.pop = {};
   if (!id) return;
-  client.last_job_us = now_us_;
+  last_jobs_us_[client.machine] = now_us_;
   send(client, {{"HGET", job_data_key(*id), "data"}}, [this, id = *id](const Replies& replies) {
     if (!has_error_reply(replies))
       oracle_.record_data_read(id, replies[0].text == "1", is_ordered(job_data_key(id)));

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -57,7 +58,6 @@ class JobQueueLoad {
     Replies replies = {};
     Continuation then = {};  // set while a pipeline is running
     Pop pop = {};
-    uint64_t last_job_us = 0;
     bool may_have_run = false;  // the node may have executed some of the pipeline
   };
 
@@ -85,7 +85,8 @@ class JobQueueLoad {
   std::vector<Client> clients_;  // producers, counters, and then workers
   int database_ = 0;
   BucketId bucket_id_ = 0;
-  std::set<uint64_t> unordered_keys_;  // by ring hash
+  std::set<uint64_t> unordered_keys_;          // by ring hash
+  std::map<uint32_t, uint64_t> last_jobs_us_;  // by machine
   uint64_t steps_ = 0;
   bool is_prompt_ = false;      // no fault or setting delays a reply
   uint64_t calm_until_us_ = 0;  // nothing may delay a wake-up before this time
