@@ -68,17 +68,20 @@ struct StrictCluster {
 }  // namespace
 
 TEST_CASE("absence: an acknowledged removal covers elements that its owner had already removed") {
-  for (const bool deletes : {false, true}) {
-    StrictCluster cluster;
-    cluster.write(0, make_request(Operation::kSetAdd, {"a", "b"}));
-    cluster.harness.run_for(2'000);
-    cluster.write_unreplicated(make_request(Operation::kSetRemove, {"a"}));
-    cluster.write(0, deletes ? deletion_in("__default_set__")
-                             : make_request(Operation::kSetRemove, {"a", "b"}));
-    const ClientReply* members = cluster.read_from_others(make_request(Operation::kSetMembers));
-    REQUIRE(members != nullptr);
-    CHECK(members->items.empty());
+  StrictCluster cluster;
+  cluster.write(0, make_request(Operation::kSetAdd, {"a", "b"}));
+  cluster.harness.run_for(2'000);
+  ClientRequest removal = make_request(Operation::kSetRemove, {"a", "b"});
+  SUBCASE("after a quorum read") {}
+  SUBCASE("with a context, which replaces that read") {
+    removal.context = cluster.harness.execute(0, make_request(Operation::kSetMembers))->context;
   }
+  SUBCASE("as a deletion") { removal = deletion_in("__default_set__"); }
+  cluster.write_unreplicated(make_request(Operation::kSetRemove, {"a"}));
+  cluster.write(0, removal);
+  const ClientReply* members = cluster.read_from_others(make_request(Operation::kSetMembers));
+  REQUIRE(members != nullptr);
+  CHECK(members->items.empty());
 }
 
 TEST_CASE(

@@ -480,6 +480,36 @@ TEST_CASE_FIXTURE(Cluster,
   CHECK(await(harness.submit(a, script)) == ":1\r\n");
 }
 
+TEST_CASE_FIXTURE(Cluster, "H7: a home lists keys only with the mutations of R owners") {
+  // The home stays in place, while b falls back and replicates only to c.
+  harness.drop_filter = [](const pb::PeerMessage& m) { return m.cluster_message().has_accept(); };
+  harness.link_filter = [this](size_t from, size_t to, const pb::PeerMessage& m) {
+    return (from == a && to == b) || (to == a && (from == b || m.has_gossip() || m.has_push()));
+  };
+  harness.run_for(10'000);
+  REQUIRE(run(b, "SET k 1") == "+OK\r\n");
+  ClientRequest list;
+  list.operation = Operation::kRedisScan;
+  list.bucket = "redis-0";
+  list.r = 2;
+  const ClientId client = harness.submit(a, list);
+  harness.run_for(200);
+  harness.link_filter = nullptr;
+  CHECK(await(client) == "");
+  CHECK(harness.reply(client)->items.size() == 1);
+}
+
+TEST_CASE_FIXTURE(FencedCluster, "H7: no reply shows a write that only the home has") {
+  harness.drop_data_from(a);
+  harness.submit(a, redis_request("SET k 1"));
+  harness.settle();
+  const ClientId client = harness.submit(b, redis_request("SET k 2 NX"));
+  harness.run_for(1'000);
+  CHECK_FALSE(harness.reply(client));
+  harness.drop_filter = nullptr;
+  CHECK(await(client) == kNull);
+}
+
 TEST_CASE_FIXTURE(FencedCluster, "H11: only a failover lets another owner execute commands") {
   harness.stop(a);
   harness.drop_filter = [](const pb::PeerMessage& m) { return m.cluster_message().has_accept(); };

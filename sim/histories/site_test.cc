@@ -115,6 +115,27 @@ TEST_CASE("S5: a site without data does not report keys as absent") {
   CHECK(c.present_keys(3) == kKeys);
 }
 
+TEST_CASE("S5: a site without data of its removed owners cuts over only with that of another") {
+  Sites c("aaabbb");
+  const auto is_moving = [&] {
+    return std::ranges::any_of(c.configuration(2).partitions, &Partition::is_moving);
+  };
+  c.link_filter = [](size_t, size_t to, const pb::PeerMessage& m) {
+    return to == 2 && carries_data(m);
+  };
+  c.write_keys(0);
+  c.run_for(3'000);
+  for (const size_t node : {0, 1}) c.stop(node);
+  c.run_for(10'000);
+  for (const char* node : {"n1", "n2"})
+    REQUIRE(c.change(2, {.kind = Kind::kRemove, .node = node, .accept_loss = true}) == "");
+  c.run_for(20'000);
+  CHECK(is_moving());
+  c.heal();
+  CHECK_FALSE(is_moving());
+  CHECK(c.present_keys(2) == kKeys);
+}
+
 TEST_CASE("S5: a site that leaves hands over the writes that only it has") {
   Sites c("aab");
   c.drop_wan_data();

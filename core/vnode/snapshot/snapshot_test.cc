@@ -220,6 +220,7 @@ TEST_CASE("snapshot: a late delta between two parts does not resurrect removed d
 // The snapshot's clock covers the entry's dots, so no owner would send them again.
 TEST_CASE("snapshot: is not completed if a failed read prevented an entry from being merged") {
   VnodeHarness harness(3, /*cache_bytes=*/0);
+  harness.options().scrub_interval_ms = 0;  // the scrub of a new copy would repair it (D25)
   fill_and_wipe(harness);
   REQUIRE(deliver_parts(harness, 1));
   harness.disk(3).reads_to_fail = 1;
@@ -442,6 +443,7 @@ TEST_CASE("snapshot: parts of two sessions are never combined") {
 TEST_CASE("D16: a part that is requested again is resent unchanged") {
   vordb::Knobs knobs;
   VnodeHarness harness(3, VnodeHarness::kCacheBytes, knobs);
+  harness.options().scrub_interval_ms = 0;  // the scrub of a new copy would repair it (D25)
   fill_and_wipe(harness);
   const VnodeHarness::Packet pull = first_pull(harness, 3, 1);
   std::vector<VnodeHarness::Packet> parts;
