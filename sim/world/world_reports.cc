@@ -280,7 +280,11 @@ std::string World::find_omitted_problem(uint32_t asked, const Configuration& con
     for (const auto& [id, bucket] : configuration.buckets) {
       const auto owners = configuration.owners({bucket.config.replication_n, uint16_t(p)}, site);
       const auto quorum = std::max(bucket.config.write_quorum, bucket.config.read_quorum);
-      if (health["status"] != "critical" && owners.size() >= quorum &&
+      // One small site among several is only a warning, also while a removed member is an owner.
+      const size_t replicas = configuration.has_several_sites()
+                                  ? std::min(owners.size(), configuration.site_members(site).size())
+                                  : owners.size();
+      if (health["status"] != "critical" && replicas >= quorum &&
           std::ranges::count_if(owners, is_running) < quorum)
         return "a lost quorum of " + bucket.config.name;
     }
@@ -334,14 +338,23 @@ void World::check_members(uint32_t asked, uint64_t sent_us, const std::string& b
     return a != b && std::max(links_->congested_until_us(a, b), links_->congested_until_us(b, a)) >
                          recovered_us;
   };
+  const auto is_address_in_use = [&](const std::string& address) {
+    return std::ranges::any_of(machines_in_service(), [&](uint32_t index) {
+      return node(index).is_up() && node(index).options().address == address;
+    });
+  };
   for (const auto& member : report["members"]) {
     const auto index = parse_node_name(member["node_id"], node_count());
     if (!index || sim_operator_->has_clone() || node(asked).paused_until_us() > since_us) continue;
     const bool is_healthy = member["connected"] && member["status"] == "up";
     if (is_down_since(*index, since_us)) {
-      // Another machine may have taken the address, which only a heartbeat timeout reveals.
+      // Another machine may have taken the address, which only a heartbeat timeout reveals. That
+      // timeout begins when the node starts, and again when it joins.
       if (machines_[asked].last_boot_us > since_us) continue;
-      if (last_membership_change_us_ < since_us) request_leave_plan(asked, *index);
+      if (last_membership_change_us_ < since_us)
+        request_leave_plan(asked, *index);
+      else if (is_address_in_use(member["address"]))
+        continue;
       if (!member["connected"]) continue;
     } else if (phase_ == Phase::kProbe) {
       if (is_healthy || has_lasting_problem()) continue;
