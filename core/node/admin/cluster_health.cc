@@ -234,7 +234,7 @@ class HealthEvaluator {
     warn("replicas", "",
          fmt::format("{} of {} partitions have an unavailable replica.", degraded,
                      health_.partitions.size()),
-         "Start or replace any missing members. All quorums can still be met.");
+         "Start or replace any missing members.");
   }
 
   void check_member(const MemberHealth& health) {
