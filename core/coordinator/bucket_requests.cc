@@ -73,9 +73,9 @@ void BucketRequests::change_bucket(AdmittedRequest&& request) {
   }
   // Deletions and flushes remain possible on a full disk, because they free space.
   if (is_create && turn.env.disk.free_space() != FreeSpace::kEnough) {
-    return reject(request,
-                  rejected(ErrorCode::kDiskFull, "the disk has less free space than min_free_mb",
-                           "free some disk space; reads are still served"));
+    return reject(request, rejected(ErrorCode::kDiskFull,
+                                    "free disk space is below the reserve (see min_free_mb)",
+                                    "free some disk space; reads are still served"));
   }
   change.op = shared.requests.insert(make_pending(request));
   // A creation that replaces an existing Redis bucket is a flush with the new settings.
