@@ -16,10 +16,6 @@ namespace {
 using Reply = ClientReply::Kind;
 constexpr int kKeys = 32;  // enough for every partition
 
-bool carries_data(const pb::PeerMessage& m) {
-  return m.has_delta() || m.has_gossip() || m.has_push() || m.has_snapshot_part();
-}
-
 // Three nodes with the bucket "b" of registers.
 struct Cluster : ClusterHarness {
   Cluster(uint8_t w, uint8_t r, uint64_t ttl_seconds = 0) {

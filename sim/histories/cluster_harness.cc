@@ -69,9 +69,7 @@ void ClusterHarness::report_link(size_t node, size_t peer, bool is_open) {
 
 void ClusterHarness::drop_data_from(size_t node) {
   drop_filter = [from = number(node)](const pb::PeerMessage& message) {
-    const bool data = message.has_delta() || message.has_gossip() || message.has_push() ||
-                      message.has_snapshot_part();
-    return data && message.from_node() == from;
+    return carries_data(message) && message.from_node() == from;
   };
 }
 

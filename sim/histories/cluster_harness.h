@@ -14,6 +14,10 @@
 
 namespace vordb::sim {
 
+inline bool carries_data(const pb::PeerMessage& m) {
+  return m.has_delta() || m.has_gossip() || m.has_push() || m.has_snapshot_part();
+}
+
 class ClusterHarness : public TestCluster {
  public:
   static constexpr uint16_t kShards = 2;

@@ -12,16 +12,12 @@
 namespace shard_storm_test {
 
 using namespace vordb;
+using vordb::sim::carries_data;
 using vordb::sim::ClusterHarness;
 
 namespace {
 
 constexpr int kKeys = 600;
-
-bool carries_data(const pb::PeerMessage& message) {
-  return message.has_delta() || message.has_gossip() || message.has_push() ||
-         message.has_snapshot_part();
-}
 
 struct Storm {
   Storm() {

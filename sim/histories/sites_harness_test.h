@@ -27,10 +27,6 @@ inline ClientRequest make_request(Operation operation, const std::string& key,
   return request;
 }
 
-inline bool carries_data(const pb::PeerMessage& m) {
-  return m.has_delta() || m.has_gossip() || m.has_push() || m.has_snapshot_part();
-}
-
 struct Sites : ClusterHarness {
   // Each character is a node, and the name of its site.
   explicit Sites(const std::string& layout) {
