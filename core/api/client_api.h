@@ -174,7 +174,7 @@ struct ClientReply {
   bool contains = false;
   int64_t counter = 0;
   bool saturated = false;     // the counter's true value is outside int64
-  bool is_disk_full = false;  // list_buckets: the node has less free space than min_free_mb
+  bool is_disk_full = false;  // list_buckets: the node's free space is below its reserve
   std::string context;        // causal context for the client's next request
   // list_keys with `all_replicas`: the owners had merged the same writes, so any one can be read.
   bool replicas_agree = false;

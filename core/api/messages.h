@@ -109,11 +109,13 @@ struct KeyMutationReply {
   std::string result;  // for a Redis write: the RESP-encoded replies to its commands
   // Not a result: the mutation needs further steps, and the coordinator should keep waiting.
   bool is_in_progress = false;
+  // This is the stored result of an earlier attempt (D17), so no owner sends a KeyAck unasked.
+  bool is_repeated = false;
   // With `needs_read` or a HomeRole, a vnode returns a rejected mutation to a coordinator on its
   // own node, which may have kept no copy.
   Box<KeyMutation> mutation;
   VORDB_FIELDS(KeyMutationReply, op, error, timestamp_ms, context, node, dot, has_version_changed,
-               needs_read, result, is_in_progress, mutation)
+               needs_read, result, is_in_progress, is_repeated, mutation)
 };
 
 // Coordinator -> vnode: return the entries of one key or of a page of a set, or run a program that

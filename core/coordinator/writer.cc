@@ -449,6 +449,8 @@ void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
   quorum.reply.context = std::move(reply.context);
   quorum.reply.value = std::move(reply.result);
   quorum.write->dot = reply.dot;
+  // The byte reservation must not wait for acknowledgements that nobody sends.
+  if (reply.is_repeated) quorum.write->mutation.wants_acks = false;
   // The write has taken effect just before a flush, so nothing is left to replicate.
   if (!pending->database.empty() && !turn.configuration.bucket(quorum.write->mutation.bucket))
     return finish(op, std::move(quorum.reply));

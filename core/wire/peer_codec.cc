@@ -136,6 +136,7 @@ void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
   to->set_moved(from.has_version_changed);
   to->set_result(from.result);
   to->set_in_progress(from.is_in_progress);
+  to->set_is_repeated(from.is_repeated);
   to->set_needs_read(from.needs_read);
 }
 
@@ -324,6 +325,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutationReply* to) {
   to->has_version_changed = from.moved();
   to->result = from.result();
   to->is_in_progress = from.in_progress();
+  to->is_repeated = from.is_repeated();
   to->needs_read = from.needs_read();
   return absl::OkStatus();
 }

@@ -254,6 +254,17 @@ TEST_CASE("byte budget: large W=1 writes follow the replicas, and leave their sl
   CHECK(harness.count<KeyMutation>() == 1);
 }
 
+TEST_CASE("byte budget: the retry of an applied write releases its bytes with its response") {
+  Harness harness(2);
+  harness.options().max_bytes_in_flight = 4;  // less than one value
+  for (uint64_t connection : {1, 2}) harness.put(connection);
+  KeyMutationReply reply = harness.mutation_reply(harness.take<KeyMutation>(1), 1);
+  reply.is_repeated = true;
+  harness.deliver(reply);
+  CHECK(harness.has_succeeded(1));
+  CHECK(harness.count<KeyMutation>() == 1);
+}
+
 TEST_CASE("byte budget: after a timeout, transfers of a similar size are rejected for a while") {
   Harness harness(512);
   harness.options().max_bytes_in_flight = 1000;

@@ -36,8 +36,9 @@ struct Waiter {
   BucketId bucket = 0;
   uint8_t write_quorum = 0;       // OwnerQuorums::write
   uint64_t executed_version = 0;  // MutateTask::executed_version
+  bool is_repeated = false;       // see KeyMutationReply
   VORDB_FIELDS(Waiter, op, from, shard, partition_version, timestamp_ms, dot, causal_token, result,
-               bucket, write_quorum, executed_version)
+               bucket, write_quorum, executed_version, is_repeated)
 };
 // A coordinator waiting for data sent by another owner (`source`) to become durable locally.
 struct AckWaiter {

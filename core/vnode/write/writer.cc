@@ -505,6 +505,7 @@ TaskStatus Writer::repeat_result(KeyTask& task) {
                                    "use a new idempotency key for each request"));
   }
   acknowledge(task, stored.effective_dot(), stored.hlc);
+  open_group().waiters.back().is_repeated = true;
   return TaskStatus::kFinished;
 }
 
@@ -556,6 +557,7 @@ void Writer::send_reply(Waiter&& waiter) {
   reply.context = std::move(waiter.causal_token);
   reply.result = std::move(waiter.result);
   reply.dot = waiter.dot;
+  reply.is_repeated = waiter.is_repeated;
   reply.has_version_changed =
       waiter.partition_version != vnode.roles.partition_version || !vnode.roles.is_serving();
   // A mutation with an effect carries its time to the other owners.
