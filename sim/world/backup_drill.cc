@@ -188,7 +188,9 @@ std::vector<pb::Request> BackupDrill::plan_key(uint32_t number) {
   const DrillType redis_type = is_redis ? redis_type_of(key) : kDrillString;
   const bool is_list = redis_type == kDrillList;
   const bool has_items = type_ == BucketType::kOrswot || redis_type != kDrillString;
-  const bool is_large = has_items && scenario_.backup_keys >= 100 && number <= (is_redis ? 4 : 1);
+  // A script loads a list. With `script_step_us`, each item would count as a slow step of it.
+  const bool is_large = has_items && scenario_.backup_keys >= 100 && number <= (is_redis ? 4 : 1) &&
+                        (!is_list || scenario_.cost.script_step_us == 0);
   Value& value = written_[key];
   if (has_ttl_ && (!is_redis || number % 2 == 1))
     value.expires_at = tool_.wall_ms() + 500 * kDrillTtlSeconds + number;

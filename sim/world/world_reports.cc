@@ -361,6 +361,7 @@ void World::check_members(uint32_t asked, uint64_t sent_us, const std::string& b
     } else if (member["connected"] || member["status"] != "up" || !is_calm ||
                !is_serving_member(*index) || !is_serving_member(asked) ||
                node(*index).is_stopping() || machines_[*index].last_boot_us > recovered_us ||
+               last_membership_change_us_ > recovered_us ||  // one of the two may be new
                member["address"] != node(*index).options().address ||
                is_saturated(site_of(asked), site_of(*index))) {
       continue;

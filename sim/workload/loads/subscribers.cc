@@ -14,6 +14,8 @@ constexpr const char* kMatchingPatterns[] = {"ne*", "n[a-f]ws", "n?ws", "\\news"
 constexpr const char* kOtherPatterns[] = {"na*", "n[f-z]ws", "new", "news?", "nf*", "m*", "\\*"};
 // A receiver does not know the transit time, so a lost message seems up to this much more recent.
 constexpr uint64_t kMaxTransitMs = 300;
+// A node gives a member that has left this long to end its stream of publications.
+constexpr uint64_t kRemovalNoticeMs = 2'500;
 
 bool is_known_to_all(FaultHost& host, const SimNode& node) {
   return !node.is_up() || std::ranges::all_of(host.machines_in_service(), [&](uint32_t machine) {
@@ -89,6 +91,11 @@ void Subscribers::on_end(const SimNode& node, Findings& findings) {
   if (has_failures_ || subscriber.may_miss || node.start_id() != subscriber.start_id ||
       node.is_stopping() || !node.shards()[0].configuration()->is_member(node.shards()[0].node()))
     return;
+  // The operator kills a machine as soon as it has left. The end of its stream may then still wait
+  // for a new connection to another site.
+  if (node.shards()[0].configuration()->has_several_sites() &&
+      node.time().true_ms() < subscriber.last_removal_ms + kRemovalNoticeMs)
+    return findings.record_excuse(Property::kRedisNoDisruption);
   findings.record_violation(Property::kRedisNoDisruption,
                             absl::StrCat("n", node.number(), " has disconnected its subscriber"));
 }
@@ -156,8 +163,6 @@ void Subscribers::on_message(uint32_t machine, uint64_t number, Findings& findin
 }
 
 void Subscribers::check_at_end(FaultHost& host, Findings& findings) {
-  // A node gives a member that has left this long to end its stream of publications.
-  constexpr uint64_t kRemovalNoticeMs = 2'500;
   for (const auto& [machine, subscriber] : std::exchange(subscribers_, {})) {
     // Messages may still wait in the queue of a link.
     if (subscriber.missing.empty() || host.links().is_wan_congested() ||
