@@ -5,6 +5,7 @@
 #include <google/protobuf/util/message_differencer.h>
 
 #include <algorithm>
+#include <boost/algorithm/hex.hpp>
 #include <set>
 
 #include "absl/strings/ascii.h"
@@ -45,7 +46,7 @@ absl::Status check_dump_user(const pb::DumpUser& source) {
     if (hex.size() != 2 * kSecretHashBytes ||
         !std::all_of(hex.begin(), hex.end(), absl::ascii_isxdigit))
       return absl::InvalidArgumentError("a secret must be given as 64 hex digits");
-    user.secret_hashes.push_back(absl::HexStringToBytes(hex));
+    user.secret_hashes.push_back(boost::algorithm::unhex(hex));
   }
   std::map<std::string, uint32_t> permissions;  // by pattern
   for (const std::string& text : source.grants()) {

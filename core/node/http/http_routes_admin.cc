@@ -1,8 +1,8 @@
 #include "core/node/http/http_routes_admin.h"
 
+#include <boost/algorithm/hex.hpp>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "core/base/host_port.h"
@@ -158,7 +158,7 @@ HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
     if (!hex || hex->size() != 2 * kSecretHashBytes ||
         hex->find_first_not_of("0123456789abcdefABCDEF") != std::string::npos)
       return bad_request("secret_sha256 must be 64 hex digits");
-    change.secret_hash = absl::HexStringToBytes(*hex);
+    change.secret_hash = boost::algorithm::unhex(*hex);
     if (is_blank_secret_hash(change.secret_hash)) {
       return bad_request(
           "secret_sha256 is the hash of an empty secret; generate one with `vordb-cli secret`");
