@@ -165,5 +165,7 @@ def contents(client):
         value = client.call(name, key, *arguments)
         if kind == b"hash":
             value = dict(zip(value[::2], value[1::2]))
+        if kind == b"zset":  # Redis 7.2 has changed the format of scores
+            value[1::2] = [b"%.17g" % float(score) for score in value[1::2]]
         result[key] = kind, set(value) if kind == b"set" else value, client.call("PEXPIRETIME", key)
     return result
