@@ -257,10 +257,11 @@ step_soak() {
 step_fresh() {
   limited 7200 scripts/fresh_machine.sh "$PWD/$out/fresh" '
     make run >/tmp/run.log 2>&1 &
-    until curl -sf localhost:4001/readyz >/dev/null 2>&1; do
+    until grep -q "vordb started" /tmp/run.log; do
       kill -0 $! || { tail -20 /tmp/run.log; exit 1; }
       sleep 1
     done
+    apt-get install -y -qq curl >/dev/null
     curl -sf -X PUT localhost:4001/kv/greeting -d "{\"value\":\"hello\"}"
     curl -sf localhost:4001/kv/greeting | grep hello
     kill $!
