@@ -461,7 +461,9 @@ void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
   quorum.stage = Stage::kCollecting;
   quorum.retry_round = 0;
   // If the owners have changed in the meantime, the acknowledgements are collected again (C13).
-  if (std::exchange(quorum.write->ignore_acks, false))
+  // So are those of an earlier attempt, which has received them under another ID.
+  if (std::exchange(quorum.write->ignore_acks, false) ||
+      (reply.is_repeated && !quorum.sets.has_quorum(quorum.write->mutation_holders, quorum.w)))
     return Repairer(*this).push_mutation(renew_id(op));
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(0, turn);
   write(op, WriteStep::kReplicate);

@@ -317,6 +317,17 @@ TEST_CASE("coordinator: after a local rejection, other owners are preferred for 
   CHECK(harness.count<KeyMutation>(1) == 1);
 }
 
+TEST_CASE("coordinator: the retry of an applied write asks for its acknowledgements at once") {
+  Harness harness({1, 2, 3});
+  const ClientId client = harness.submit(Operation::kPut, "lww 2,1");
+  KeyMutationReply reply = harness.mutation_reply(harness.take<KeyMutation>(1), 1);
+  reply.is_repeated = true;
+  harness.deliver(reply);
+  REQUIRE(harness.count<KeyPush>(2) == 1);
+  harness.deliver(harness.ack(harness.take<KeyPush>(2).op, 2, 2));
+  CHECK(harness.has_succeeded(client));
+}
+
 TEST_CASE("coordinator: a mutation with an idempotency key goes only to the first owner") {
   Harness harness({2, 1, 3});
   ClientRequest put = harness.request(Operation::kPut, "lww 1,1");
