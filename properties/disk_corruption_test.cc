@@ -187,7 +187,10 @@ TEST_CASE("disk, rocks: a full device terminates the process and loses no acknow
       reported = std::max(reported, n);
     }
     device.fill(0);
-    while (const uint64_t n = writer.next_report()) reported = std::max(reported, n);
+    while (const uint64_t n = writer.next_report()) {
+      reported = std::max(reported, n);
+      device.fill(0);  // RocksDB may have deleted a file
+    }
     CHECK(writer.exit_code() == io::RocksStore::kExitCode);
   }
   device.remove_filler();
