@@ -2,11 +2,11 @@
 """Runs a cluster of three sites on this machine, connected by an emulated wide-area network.
 
     scripts/sites.py run BIN_DIRECTORY    start the sites; Ctrl-C stops them
-    scripts/sites.py cut SITE...          disconnect these sites from all others
+    scripts/sites.py cut SITE...          also disconnect these sites from all others
     scripts/sites.py heal                 reconnect all sites
 
-The sites us, eu and ap have one node each, with HTTP on ports 4001 to 4003. Data and logs persist
-in ./data/sites.
+The sites us, eu and ap have one node each, with HTTP on ports 4001 to 4003, and Redis on the first
+free ports from 6379. Data and logs persist in ./data/sites.
 """
 
 import asyncio
@@ -47,8 +47,9 @@ class Wan:
         self._loop = asyncio.new_event_loop()
         threading.Thread(target=self._loop.run_forever, daemon=True).start()
 
-    def add_port(self, site, port):
-        server = asyncio.start_server(lambda *streams: self._serve(site, port, *streams), PROXY_HOST, port)
+    def add_port(self, site, port, source=None):
+        """With `source`, all connections count as coming from that site."""
+        server = asyncio.start_server(lambda *streams: self._serve(source, site, port, *streams), PROXY_HOST, port)
         asyncio.run_coroutine_threadsafe(server, self._loop).result()
 
     def _source_site(self, source_port, port):
@@ -64,9 +65,9 @@ class Wan:
                             return site
         return None
 
-    async def _serve(self, target, port, reader, writer):
+    async def _serve(self, source, target, port, reader, writer):
         with contextlib.closing(writer), contextlib.suppress(OSError):
-            source = self._source_site(writer.get_extra_info("peername")[1], port)
+            source = source or self._source_site(writer.get_extra_info("peername")[1], port)
             if source is None:
                 return
             node_reader, node_writer = await asyncio.open_connection("127.0.0.1", port)
@@ -107,10 +108,15 @@ def is_ready(port):
         return False
 
 
-def start_node(programs, number, site):
+def is_free(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) != 0
+
+
+def start_node(programs, number, site, redis_port):
     members = ",".join(f"{name}1={PROXY_HOST}:{7001 + i}" for i, name in enumerate(SITES))
     settings = {"node-id": f"{site}1", "site": site, "data-dir": DATA / site, "http-port": 4001 + number,
-                "tcp-port": 5001 + number, "cluster-port": 7001 + number, "redis-port": "auto",
+                "tcp-port": 5001 + number, "cluster-port": 7001 + number, "redis-port": redis_port,
                 "advertise": PROXY_HOST, "initial-members": members, "shards": 1, "block-cache-size-mb": 64,
                 "cache-size-mb": 64}
     with open(DATA / f"{site}.log", "ab") as log:
@@ -120,9 +126,9 @@ def start_node(programs, number, site):
 
 def run(programs):
     for port in range(4001, 4001 + len(SITES)):
-        with socket.socket() as probe:
-            if probe.connect_ex(("127.0.0.1", port)) == 0:
-                sys.exit(f"port {port} is in use; stop the other process, such as an earlier 'make run'")
+        if not is_free(port):
+            sys.exit(f"port {port} is in use; stop the other process, such as an earlier 'make run'")
+    redis_ports = dict(zip(SITES, filter(is_free, range(6379, 7000))))
     DATA.mkdir(parents=True, exist_ok=True)
     CUT_FILE.write_text("")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
@@ -130,7 +136,9 @@ def run(programs):
     try:
         for number, site in enumerate(SITES):
             wan.add_port(site, 7001 + number)
-            nodes[site] = start_node(programs, number, site)
+            for port in 4001 + number, redis_ports[site]:  # for clients that use the advertised address
+                wan.add_port(site, port, source=site)
+            nodes[site] = start_node(programs, number, site, redis_ports[site])
             wan.site_of_process[nodes[site].pid] = site
         while any(node.poll() is None for node in nodes.values()):
             time.sleep(0.05)
@@ -141,8 +149,10 @@ def run(programs):
                 if node.poll() is not None:
                     sys.exit(f"the node of site {site} has stopped; see {DATA / site}.log")
             if is_announced := all(is_ready(4001 + number) for number in range(len(SITES))):
-                print("ready: HTTP on localhost:4001 (us), 4002 (eu) and 4003 (ap), 80 to 200 ms apart.\n"
-                      "web console: http://localhost:4001/console\n"
+                print("ready: HTTP on localhost:4001 (us), 4002 (eu) and 4003 (ap), 80 to 200 ms apart.")
+                for site, port in redis_ports.items():
+                    print(f"{site} for Redis clients: redis-cli -p {port}")
+                print("web console: http://localhost:4001/console\n"
                       "Try `scripts/sites.py cut eu` and `scripts/sites.py heal`. Ctrl-C stops all nodes.", flush=True)
     except KeyboardInterrupt:
         print("stopping")
@@ -159,6 +169,8 @@ def isolate(sites):
         sys.exit(f"there is no site {unknown.pop()}; use {', '.join(SITES)}")
     if not CUT_FILE.exists():
         sys.exit("the sites are not running; start them with `make sites`")
+    if sites:
+        sites = sorted({*sites, *CUT_FILE.read_text().split()})
     (DATA / "cut.new").write_text(" ".join(sites))
     (DATA / "cut.new").replace(CUT_FILE)
     time.sleep(0.1 if sites else 1)
