@@ -360,7 +360,8 @@ Permission required_permission(AdminCall call) {
 }
 
 HttpRoute route_not_found() {
-  return immediate_response(http_error(404, "not_found", "no such route"));
+  return immediate_response(
+      http_error(404, "not_found", "no such route; the web console is at /console"));
 }
 
 HttpRoute method_not_allowed(const std::string& allow) {
