@@ -6,13 +6,13 @@
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/unknown_field_set.h>
 
-#include <boost/algorithm/hex.hpp>
 #include <filesystem>
 #include <fstream>
 #include <functional>
 #include <string>
 #include <vector>
 
+#include "core/base/hex.h"
 #include "core/schema/constraint_checker.h"
 #include "proto/client.pb.h"
 #include "proto/options.pb.h"
@@ -42,7 +42,7 @@ std::vector<M> samples(const std::string& directory, const std::string& prefix) 
     if (text.starts_with("---")) continue;  // repeats the content of another sample
     std::string hex = text.substr(text.find("--- bytes\n") + 10);
     std::erase(hex, '\n');
-    REQUIRE(found.emplace_back().ParseFromString(boost::algorithm::unhex(hex)));
+    REQUIRE(found.emplace_back().ParseFromString(decode_hex(hex).value()));
   }
   REQUIRE(!found.empty());
   return found;

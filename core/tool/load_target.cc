@@ -5,10 +5,9 @@
 #include <google/protobuf/util/message_differencer.h>
 
 #include <algorithm>
-#include <boost/algorithm/hex.hpp>
 #include <set>
 
-#include "absl/strings/ascii.h"
+#include "core/base/hex.h"
 #include "core/cluster/access/authorization.h"
 #include "core/cluster/config/configuration.h"
 #include "core/tool/dump_file.h"
@@ -43,10 +42,8 @@ pb::Request delete_request(const pb::BucketConfig& bucket, const std::string& ke
 absl::Status check_dump_user(const pb::DumpUser& source) {
   User user{.name = source.name(), .secret_hashes = {}, .grants = {}};
   for (const std::string& hex : source.secrets_sha256()) {
-    if (hex.size() != 2 * kSecretHashBytes ||
-        !std::all_of(hex.begin(), hex.end(), absl::ascii_isxdigit))
+    if (user.secret_hashes.emplace_back(decode_hex(hex).value_or("")).size() != kSecretHashBytes)
       return absl::InvalidArgumentError("a secret must be given as 64 hex digits");
-    user.secret_hashes.push_back(boost::algorithm::unhex(hex));
   }
   std::map<std::string, uint32_t> permissions;  // by pattern
   for (const std::string& text : source.grants()) {

@@ -1,10 +1,10 @@
 #include "core/node/http/http_routes_admin.h"
 
-#include <boost/algorithm/hex.hpp>
 #include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "core/base/hex.h"
 #include "core/base/host_port.h"
 #include "core/node/access/secret_hash.h"
 #include "core/node/http/http_routes_data.h"
@@ -155,10 +155,9 @@ HttpRoute route_user_change(UserChange::Kind kind, HttpRequest& request) {
   UserChange& change = routed.change.user = {.kind = kind, .name = *name};
   if (fields.find("secret_sha256")) {
     const std::string* hex = string_field(fields, "secret_sha256");
-    if (!hex || hex->size() != 2 * kSecretHashBytes ||
-        hex->find_first_not_of("0123456789abcdefABCDEF") != std::string::npos)
+    change.secret_hash = hex ? decode_hex(*hex).value_or("") : "";
+    if (change.secret_hash.size() != kSecretHashBytes)
       return bad_request("secret_sha256 must be 64 hex digits");
-    change.secret_hash = boost::algorithm::unhex(*hex);
     if (is_blank_secret_hash(change.secret_hash)) {
       return bad_request(
           "secret_sha256 is the hash of an empty secret; generate one with `vordb-cli secret`");
