@@ -67,6 +67,10 @@ void ClusterHarness::report_link(size_t node, size_t peer, bool is_open) {
   settle();
 }
 
+bool carries_data(const pb::PeerMessage& m) {
+  return m.has_delta() || m.has_gossip() || m.has_push() || m.has_snapshot_part();
+}
+
 void ClusterHarness::drop_data_from(size_t node) {
   drop_filter = [from = number(node)](const pb::PeerMessage& message) {
     return carries_data(message) && message.from_node() == from;

@@ -14,9 +14,8 @@
 
 namespace vordb::sim {
 
-inline bool carries_data(const pb::PeerMessage& m) {
-  return m.has_delta() || m.has_gossip() || m.has_push() || m.has_snapshot_part();
-}
+// Whether the message has entries of keys.
+bool carries_data(const pb::PeerMessage& m);
 
 class ClusterHarness : public TestCluster {
  public:
