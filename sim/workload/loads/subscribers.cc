@@ -79,10 +79,13 @@ void Subscribers::subscribe(SimNode& node, const ChoiceStream& choices, Findings
     }
   }
   socket->send(to_resp(command));
-  // Publishers skip a new member until they learn of it.
+  // Publishers skip a new member until they learn of it. Its first handshake with a member that has
+  // ever restarted also counts as a loss, and takes three round trips to another site.
+  const uint64_t new_for_ms =
+      node.shards()[0].configuration()->has_several_sites() ? 3 * kMaxTransitMs : kMaxTransitMs;
   const auto known = known_since_ms_.find(machine);
   const bool is_new =
-      known != known_since_ms_.end() && node.time().true_ms() <= known->second + kMaxTransitMs;
+      known != known_since_ms_.end() && node.time().true_ms() <= known->second + new_for_ms;
   subscribers_[machine] = {node.start_id(), std::move(socket), /*may_miss=*/is_new};
 }
 
