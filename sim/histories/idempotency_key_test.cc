@@ -79,6 +79,19 @@ struct Takeover {
 
 }  // namespace
 
+TEST_CASE("idempotency keys: a retry with a write quorum waits for no timer") {
+  ClusterHarness harness;
+  for (int i = 0; i < 3; ++i) harness.add_node();
+  harness.run_for(20'000);
+  ClientRequest request = make_request(Operation::kCounterIncrement, 0);
+  request.w = 3;
+  for (const size_t node : {0, 0, 1, 2}) {
+    const ClientReply* reply = harness.execute(node, request);
+    REQUIRE(reply != nullptr);
+    CHECK(reply->kind == Kind::kOk);
+  }
+}
+
 TEST_CASE("idempotency keys: a new owner serves retries only after it has the earlier results") {
   Takeover takeover(Operation::kCounterIncrement, kDefaultCounter);
   for (const int key : takeover.keys) {
