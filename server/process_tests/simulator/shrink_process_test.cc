@@ -51,8 +51,8 @@ Json json_of(const ProgramResult& result, int status) {
 TEST_CASE("shrink: produces a much smaller recording with the same violation" *
           doctest::test_suite("long")) {
   TempDir dir;
-  // The bootstrap and the timers, about 4,000 events, cannot be removed.
-  const std::string file = record(dir, kShortDeadline, 1, 25'000);
+  // The bootstrap and the timers, up to about 8,000 events, cannot be removed.
+  const std::string file = record(dir, kShortDeadline, 1, 42'000);
   const std::string small = dir.path() + "/small.rec";
   // A generous limit, which is reached only on an overloaded machine.
   const std::string time_limit = " --seconds " + std::to_string(200 * kTimeoutScale);
