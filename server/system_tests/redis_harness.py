@@ -165,7 +165,5 @@ def contents(client):
         value = client.call(name, key, *arguments)
         if kind == b"hash":
             value = dict(zip(value[::2], value[1::2]))
-        if kind == b"zset" and isinstance(value[0], bytes):  # Redis 7.2 has changed the scores of RESP2
-            value[1::2] = [b"%.17g" % float(score) for score in value[1::2]]
         result[key] = kind, set(value) if kind == b"set" else value, client.call("PEXPIRETIME", key)
     return result

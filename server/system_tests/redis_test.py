@@ -407,6 +407,8 @@ class TransferTest(RedisTest):
         imported = contents(client)
         self.assertEqual(imported.keys(), expected.keys())
         for key, (kind, value, deadline) in expected.items():
+            if kind == b"zset":  # a source since Redis 7.2 prints scores with fewer digits
+                value[1::2] = [b"%.17g" % float(score) for score in value[1::2]]
             self.assertEqual(imported[key][:2], (kind, value))
             self.assertAlmostEqual(imported[key][2], deadline, delta=60_000)
 
