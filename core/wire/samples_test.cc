@@ -21,6 +21,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "core/base/hex.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/consensus/ballot.h"
 #include "core/storage/codec.h"
@@ -169,8 +170,7 @@ Sample read_sample(const std::string& file) {
     if (line.starts_with("--- ")) {
       part = line == "--- key" ? &sample.key : &sample.bytes;
     } else if (part) {
-      for (size_t at = 0; at < line.size(); at += 2)
-        part->push_back(char(std::stoi(line.substr(at, 2), nullptr, 16)));
+      *part += decode_hex(line).value();
     } else {
       sample.text += line + "\n";
     }
