@@ -449,7 +449,7 @@ void Writer::handle_mutation_reply(KeyMutationReply&& reply) {
   quorum.reply.context = std::move(reply.context);
   quorum.reply.value = std::move(reply.result);
   quorum.write->dot = reply.dot;
-  // The byte reservation must not wait for acknowledgements that nobody sends.
+  // A repeated result replicates nothing, so the byte reservation awaits no acknowledgements.
   if (reply.is_repeated) quorum.write->mutation.wants_acks = false;
   // The write has taken effect just before a flush, so nothing is left to replicate.
   if (!pending->database.empty() && !turn.configuration.bucket(quorum.write->mutation.bucket))
