@@ -199,6 +199,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "combined",
                                                  "everything",
                                                  "fenced",
+                                                 "healthy",
                                                  "hot-key",
                                                  "job-queue",
                                                  "kill",

@@ -80,6 +80,10 @@ TEST_CASE("swarm: fresh seeds of the chaos scenarios pass" * doctest::test_suite
   check_fresh_seeds(48, {"everything", "kill", "partition-delay", "combined", "permanent-faults"});
 }
 
+TEST_CASE("swarm: no request waits for a timer while nothing fails" * doctest::test_suite("long")) {
+  check_passes("--jobs 2" + fresh_seeds(0, 10), "healthy");
+}
+
 TEST_CASE("swarm: the Redis scenarios pass" * doctest::test_suite("long")) {
   for (const char* scenario : {"redis", "job-queue", "fenced", "lost-records"})
     check_passes("--jobs 2 --seeds 1..6", scenario);
