@@ -1053,6 +1053,11 @@ void World::track_quiescence() {
                           }) ||
       sim_operator_->has_jobs())
     last_membership_change_us_ = now_us_;
+  for (Machine& machine : machines_) {
+    if (!machine.node->is_up()) continue;
+    const size_t members = machine.node->shards()[0].configuration()->members.size();
+    if (std::exchange(machine.known_members, members) != members) machine.last_join_us = now_us_;
+  }
   if (is_monitoring_sites()) {
     // The lag of the stable time is relative to the wall clock.
     const uint64_t disturbed_us =

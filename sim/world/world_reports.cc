@@ -351,9 +351,8 @@ void World::check_members(uint32_t asked, uint64_t sent_us, const std::string& b
       // Another machine may have taken the address, which only a heartbeat timeout reveals. That
       // timeout begins when the node starts, and again when it joins.
       if (machines_[asked].last_boot_us > since_us) continue;
-      if (last_membership_change_us_ < since_us)
-        request_leave_plan(asked, *index);
-      else if (is_address_in_use(member["address"]))
+      if (last_membership_change_us_ < since_us) request_leave_plan(asked, *index);
+      if (machines_[asked].last_join_us > since_us && is_address_in_use(member["address"]))
         continue;
       if (!member["connected"]) continue;
     } else if (phase_ == Phase::kProbe) {
@@ -361,7 +360,9 @@ void World::check_members(uint32_t asked, uint64_t sent_us, const std::string& b
     } else if (member["connected"] || member["status"] != "up" || !is_calm ||
                !is_serving_member(*index) || !is_serving_member(asked) ||
                node(*index).is_stopping() || machines_[*index].last_boot_us > recovered_us ||
-               last_membership_change_us_ > recovered_us ||  // one of the two may be new
+               // One of the two may be new to the other.
+               std::max(machines_[asked].last_join_us, machines_[*index].last_join_us) >
+                   recovered_us ||
                member["address"] != node(*index).options().address ||
                is_saturated(site_of(asked), site_of(*index))) {
       continue;
