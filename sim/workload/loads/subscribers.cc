@@ -45,14 +45,16 @@ void Subscribers::step(FaultHost& host, Chooser& chooser, bool is_loading, Findi
         subscribe(host.machine(machine), choices, findings);
     }
   }
+  for (const uint32_t machine : host.machines_in_service()) {
+    const SimNode& node = host.machine(machine);
+    if (!node.is_up()) continue;
+    const auto removed = std::ranges::count(node.shards()[0].configuration()->members,
+                                            MemberStatus::kRemoved, &Member::status);
+    Removals& removals = removals_[machine];
+    if (std::exchange(removals.count, removed) != removed) removals.last_ms = node.time().true_ms();
+  }
   for (auto& [machine, subscriber] : subscribers_) {
     subscriber.may_miss |= host.links().is_wan_congested();
-    if (const SimNode& node = host.machine(machine); node.is_up()) {
-      const auto removed = std::ranges::count(node.shards()[0].configuration()->members,
-                                              MemberStatus::kRemoved, &Member::status);
-      if (std::exchange(subscriber.removed_members, removed) != removed)
-        subscriber.last_removal_ms = host.machine(machine).time().true_ms();
-    }
     const bool toggles =
         is_loading ? chooser.stream(StreamKind::kSubscribers, machine)
                          .chance(Decision::kStallReader, subscriber.is_reading ? 500 : 10'000)
@@ -97,7 +99,7 @@ void Subscribers::on_end(const SimNode& node, Findings& findings) {
   // The operator kills a machine as soon as it has left. The end of its stream may then still wait
   // for a new connection to another site.
   if (node.shards()[0].configuration()->has_several_sites() &&
-      node.time().true_ms() < subscriber.last_removal_ms + kRemovalNoticeMs)
+      node.time().true_ms() < removals_[node.number()].last_ms + kRemovalNoticeMs)
     return findings.record_excuse(Property::kRedisNoDisruption);
   findings.record_violation(Property::kRedisNoDisruption,
                             absl::StrCat("n", node.number(), " has disconnected its subscriber"));
@@ -170,7 +172,7 @@ void Subscribers::check_at_end(FaultHost& host, Findings& findings) {
     // Messages may still wait in the queue of a link.
     if (subscriber.missing.empty() || host.links().is_wan_congested() ||
         host.machine(machine).start_id() != subscriber.start_id ||
-        host.machine(machine).time().true_ms() < subscriber.last_removal_ms + kRemovalNoticeMs)
+        host.machine(machine).time().true_ms() < removals_[machine].last_ms + kRemovalNoticeMs)
       continue;
     const uint64_t number = *subscriber.missing.begin();
     findings.record_violation(Property::kRedisPublishOrder,

@@ -43,8 +43,10 @@ class Subscribers {
     bool is_reading = true;
     std::map<Publisher, uint64_t> last_received = {};
     std::set<uint64_t> missing = {};  // acknowledged, but not received
-    ptrdiff_t removed_members = 0;    // in the configuration of its node
-    uint64_t last_removal_ms = 0;
+  };
+  struct Removals {  // of members, as one node knows them
+    ptrdiff_t count = 0;
+    uint64_t last_ms = 0;
   };
 
   void subscribe(SimNode& node, const ChoiceStream& choices, Findings& findings);
@@ -55,6 +57,7 @@ class Subscribers {
   const bool has_failures_;
   std::vector<Publisher> publications_ = {{}};   // by number, from 1
   std::map<uint32_t, Subscriber> subscribers_;   // by machine
+  std::map<uint32_t, Removals> removals_;        // by machine
   std::map<uint32_t, uint64_t> known_since_ms_;  // when a machine was last unknown to a member
 };
 
