@@ -122,7 +122,13 @@ TEST_CASE("swarm processes: the time limit and a signal both name the seed of a 
     std::vector<pid_t> children;
     REQUIRE(poll_until(20'000, [&] { return (children = children_of(process)).size() == 1; }));
     kill(children[0], SIGSTOP);
-    if (interrupt) kill(process, SIGTERM);
+    if (interrupt) {
+      kill(process, SIGTERM);
+    } else {
+      // A run that gets no CPU time, as on an overloaded machine, does not reach the limit.
+      CHECK(!poll_until(3'500, [&] { return has_exited(children[0]); }));
+      kill(children[0], SIGCONT);
+    }
     CHECK(poll_until(30'000, [&] { return has_exited(process) && has_exited(children[0]); }));
     kill(process, SIGKILL);
     int status = 0;

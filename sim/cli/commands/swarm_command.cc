@@ -224,7 +224,9 @@ int swarm(const SwarmArguments& arguments) {
     if (!error.empty()) return not_run_error(error);
   }
   if (arguments.json) return print(swarms_json(job.reports), code);
-  return print(job.reports.size() > 1 ? format_summary_table(job.reports) : "", code);
+  // The output ends with the verdict, unless the only scenario has printed its failures.
+  const bool has_summary = job.reports.size() > 1 || job.reports[0].failures.empty();
+  return print(has_summary ? format_summary_table(job.reports) : "", code);
 }
 
 }  // namespace
@@ -244,7 +246,7 @@ void add_swarm(CommandLine& line) {
                  "Stop starting runs after this many seconds, divided equally among the scenarios");
   command.option("--jobs", arguments->jobs, "Run this many processes in parallel (default: 2)");
   command.option("--timeout-seconds", arguments->timeout_seconds,
-                 "Fail a run that takes longer than this many seconds of real time (default: 300)");
+                 "Fail a run that takes more than this many seconds of CPU time (default: 300)");
   command.option("--shard", arguments->shard,
                  "Given i/n, split the seeds into n equal parts and run part i (default: 1/1)");
   command.option("--state", arguments->state,

@@ -1,9 +1,10 @@
 // Prints the progress of a command to standard error. On a terminal it rewrites one line; otherwise
-// it prints the number of completed runs every five seconds.
+// it prints a line every five seconds.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace vordb::sim::cli {
@@ -14,9 +15,8 @@ struct ProgressStats {
   uint64_t failed_runs = 0;
   uint64_t new_runs = 0;  // runs completed during `elapsed_ms`, excluding resumed ones
   uint64_t elapsed_ms = 0;
+  std::optional<uint64_t> budget_ms = {};  // no run starts after this time
 };
-// Formats a bar such as "[#####...............] 25 of 100 runs, 1 failed, 12 s left".
-std::string progress_bar(const ProgressStats& stats);
 
 class ProgressPrinter {
  public:

@@ -286,8 +286,9 @@ void add_provenance(Json& result) {
 }
 
 std::string timeout_to_json(uint64_t seed, uint64_t timeout_seconds) {
-  const std::string text = absl::StrCat("the run did not finish within ", timeout_seconds,
-                                        " s; if it is only slow, raise --timeout-seconds");
+  const std::string text =
+      absl::StrCat("the run did not finish within ", timeout_seconds,
+                   " s of CPU time; if it is only slow, raise --timeout-seconds");
   Json json = {{"seed", seed}, {"outcome", to_string(RunOutcome::kViolation)}, {"aborted", true}};
   json["violations"] =
       Json::array({{{"property", kRunTimeout}, {"text", text}, {"signature", kRunTimeout}}});

@@ -9,6 +9,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstring>
+#include <ctime>
 #include <memory>
 #include <new>
 #include <set>
@@ -40,9 +41,17 @@ struct Worker {
   int pipe = -1;
   StderrCapture errors;
   std::string partial;
-  uint64_t started_ms = 0;  // when the current seed began, on Swarm::active_ms_
+  uint64_t started_ms = 0;  // cpu_ms() when the current seed began
 
   bool is_idle() const { return pipe < 0; }
+  // A run only computes. Unlike real time, its CPU time does not depend on the machine's load.
+  uint64_t cpu_ms() const {
+    clockid_t clock{};
+    timespec time{};
+    if (clock_getcpuclockid(process, &clock) != 0 || clock_gettime(clock, &time) != 0)
+      return started_ms;
+    return uint64_t(time.tv_sec) * 1000 + uint64_t(time.tv_nsec) / 1'000'000;
+  }
 };
 
 void write_all(int file, const std::string& text) {
@@ -97,8 +106,8 @@ class Swarm {
     const InterruptGuard interrupts;
     while (!interrupts.is_interrupted() && start_all() && poll_workers()) {
       kill_overdue_workers();
-      progress.show(ProgressStats{result_.runs, expected_runs(), failed_,
-                                  result_.runs - previous_runs_, stopwatch_.ms()});
+      progress.show(ProgressStats{result_.runs, result_.requested_runs, failed_,
+                                  result_.runs - previous_runs_, stopwatch_.ms(), budget_ms_});
     }
     progress.clear();
     result_.interrupted = interrupts.is_interrupted();
@@ -117,14 +126,6 @@ class Swarm {
  private:
   bool has_time() const { return !budget_ms_ || stopwatch_.ms() < *budget_ms_; }
 
-  // For the progress bar: with a budget, the number of runs that the rate so far will reach.
-  uint64_t expected_runs() const {
-    if (!budget_ms_) return result_.requested_runs;
-    const uint64_t projected =
-        previous_runs_ + (result_.runs - previous_runs_) * *budget_ms_ / (stopwatch_.ms() + 1);
-    return std::min(result_.requested_runs, std::max(projected, result_.runs + 1));
-  }
-
   // Starts each idle worker that has seeds left. If a start fails, it is retried while other
   // workers run. Returns false if no worker is running afterwards.
   bool start_all() {
@@ -141,7 +142,8 @@ class Swarm {
 
   void kill_overdue_workers() {
     for (Worker& worker : workers_) {
-      if (worker.is_idle() || active_ms_ - worker.started_ms < timeout_seconds_ * 1000) continue;
+      if (worker.is_idle() || worker.cpu_ms() - worker.started_ms < timeout_seconds_ * 1000)
+        continue;
       kill_worker(worker);
       if (worker.seeds.empty()) continue;
       // Not passed to on_run_: a resumed swarm retries the seed, possibly with a higher limit.
@@ -193,7 +195,7 @@ class Swarm {
       worker.pipe = ends[0];
       worker.errors = std::move(errors);
       worker.partial.clear();
-      worker.started_ms = active_ms_;
+      worker.started_ms = 0;
       return true;
     }
     close(ends[0]);
@@ -215,8 +217,6 @@ class Swarm {
       result_.run_errors.push_back(absl::StrCat("cannot wait for results: ", std::strerror(errno)));
       return false;
     }
-    const uint64_t now_ms = stopwatch_.ms();
-    active_ms_ += std::min<uint64_t>(now_ms - std::exchange(polled_ms_, now_ms), kWorkerPollMs);
     for (size_t i = 0; i < waiting.size(); ++i) {
       if (waiting[i].revents != 0) read_from(*polled[i]);
     }
@@ -243,7 +243,7 @@ class Swarm {
       if (end == std::string::npos) return;
       add(worker, std::string_view(worker.partial).substr(0, end));
       worker.partial.erase(0, end + 1);
-      worker.started_ms = active_ms_;
+      worker.started_ms = worker.cpu_ms();
       worker.seeds.advance();
     }
   }
@@ -288,8 +288,6 @@ class Swarm {
   const uint64_t timeout_seconds_;
   const std::optional<uint64_t> budget_ms_;
   const Stopwatch stopwatch_;
-  uint64_t polled_ms_ = 0;
-  uint64_t active_ms_ = 0;  // real time, without the periods in which the swarm was suspended
   std::function<absl::StatusOr<Scenario>(uint64_t)> draw_scenario_;
   std::function<void(std::string_view)> on_run_;
   SwarmResult result_;

@@ -18,7 +18,7 @@ namespace vordb::sim::cli {
 struct SwarmOptions {
   SeedPlan seeds;
   uint32_t jobs = 1;
-  // A run that takes longer in real time is killed and counts as a failure.
+  // A run that takes more CPU time is killed and counts as a failure.
   uint64_t timeout_seconds = 300;
   // After this time, no further run starts. The skipped seeds do not make the swarm incomplete.
   std::optional<uint64_t> budget_ms;
