@@ -225,10 +225,11 @@ void Reader::read_next_replica(OpId op) {
     return merge_reads(op);
   // All owners have been tried. Start over after a delay, unless errors have used up the retries.
   if (to == 0) {
-    if (quorum.error && quorum.retry_round >= turn.env.knobs.coordinator.max_retry_rounds)
+    const int round = quorum.retry_round - (quorum.read.causal_context != nullptr);
+    if (quorum.error && round >= int(turn.env.knobs.coordinator.max_retry_rounds))
       return fail(op, *quorum.error);
     quorum.tried_owners = 0;
-    quorum.retry_us = now_us + retry_delay_us(quorum.retry_round, turn);
+    quorum.retry_us = now_us + retry_delay_us(round, turn);
     return;
   }
   quorum.tried_owners |= quorum.sets.bit(to);
@@ -487,6 +488,8 @@ bool Reader::try_merge_reads(OpId op) {
     quorum.error =
         ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                     "the replicas have not caught up with the request's causal context", "retry"};
+    // preferred_quorum() may have omitted the only owner that has those writes.
+    if (quorum.reads.all_replicas_until_us == 0) send_reads(op, ~quorum.reads.responders);
     return false;
   }
   merge_reads(op);

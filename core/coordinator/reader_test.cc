@@ -284,9 +284,25 @@ TEST_CASE(
   ClientRequest get = harness.request(Operation::kGet, "lww 2,2");
   get.context = harness.reply(client).context;
   harness.drop_all();
-  client = harness.submit(get);
-  harness.respond_to_read(1, Harness::register_state("v", kDot1, 5), {kDot1, kDot2});
-  harness.respond_to_read(2, Harness::register_state("v", kDot1, 5), {kDot1});
+  SUBCASE("a quorum read asks the remaining owner at once") {
+    client = harness.submit(get);
+    harness.take<KeyRead>(3);
+    harness.respond_to_read(1, Harness::register_state("v", kDot1, 5), {kDot1, kDot2});
+    harness.respond_to_read(2, Harness::register_state("v", kDot1, 5), {kDot1});
+  }
+  SUBCASE("an R=1 read that all owners reject is retried early") {
+    get.r = 1;
+    client = harness.submit(get);
+    for (const NodeNumber node : {1u, 2u, 3u}) {
+      KeyReadReply behind = harness.read_reply(harness.take<KeyRead>(node), node);
+      behind.error = ClientError{ErrorCode::kUnavailable, Outcome::kRejected, "", ""};
+      harness.deliver(behind);
+    }
+    harness.advance_ms(50);
+    harness.respond_to_read(1, Harness::register_state("v", kDot1, 5), {kDot1, kDot2, kDot3});
+    CHECK(harness.has_succeeded(client));
+    return;
+  }
   CHECK_FALSE(harness.has_reply(client));
   harness.respond_to_read(3, Harness::register_state("v", kDot1, 5), {kDot1, kDot3});
   CHECK(harness.has_succeeded(client));

@@ -359,18 +359,12 @@ void Writer::wait_for_owner(OpId op) {
   }
   const bool transient = !quorum.error || quorum.error->code == ErrorCode::kUnavailable ||
                          quorum.error->code == ErrorCode::kNotReady;
-  // The owner for idempotency keys often lacks only a write of the causal context that is in
-  // flight. Such a mutation gets one additional, early retry.
-  const KeyMutation& mutation = quorum.write->mutation;
-  const int round =
-      quorum.retry_round - (mutation.causal_context && !mutation.request_token.empty());
+  const int round = quorum.retry_round - (quorum.write->mutation.causal_context != nullptr);
   if (quorum.error && (!transient || round >= int(turn.env.knobs.coordinator.max_retry_rounds)))
     return fail(op, *quorum.error);
   quorum.stage = Stage::kWaiting;
   quorum.tried_owners = 0;
-  quorum.retry_us =
-      turn.env.clock.monotonic_us() +
-      (round < 0 ? retry_delay_us(0, turn) / 8 : retry_delay_us(uint8_t(round), turn));
+  quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(round, turn);
 }
 
 void Writer::send_mutation(OpId op) {

@@ -71,11 +71,13 @@ inline uint64_t timeout_us(Operation operation, const Turn& turn) {
 
 // The delay before retry number `round`, with exponential backoff. It includes the longest round
 // trip to a distant member of the site, if any. Capping the exponent prevents an overflow.
-inline uint64_t retry_delay_us(uint8_t round, const Turn& turn) {
+// Round -1 is an additional, early retry for a request with a causal context, because the replicas
+// that have rejected it often lack only writes that are in flight.
+inline uint64_t retry_delay_us(int round, const Turn& turn) {
   if (turn.env.buggify(CoordinatorFaultPoint::kRetryWithoutDelay)) return 0;
-  return turn.peers.site_round_trip_us +
-         std::min(turn.env.knobs.coordinator.retry_us << std::min<uint8_t>(round, 8),
-                  turn.env.knobs.coordinator.max_retry_us);
+  const CoordinatorKnobs& knobs = turn.env.knobs.coordinator;
+  const uint64_t delay_us = round < 0 ? knobs.retry_us / 8 : knobs.retry_us << std::min(round, 8);
+  return turn.peers.site_round_trip_us + std::min(delay_us, knobs.max_retry_us);
 }
 
 }  // namespace vordb::coordinator
