@@ -135,10 +135,12 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
   }
   for (const pb::KeyUpdate& update : part.log()) add_merged_dots(update);
   if (!snapshot.buffer_log(part, vnode.roles.epoch, vnode.clock).ok()) return abort_session();
-  // The shard's incoming snapshots share the configured rate.
+  // The shard's incoming snapshots share the configured rate. The pause after a large value must
+  // not outlast the sender's session, or every attempt would end at that value.
   const uint64_t rate = turn.options.handoff_bytes_per_s;
   const uint64_t cost_us =
-      rate == 0 ? 0 : part.ByteSizeLong() * 1'000'000 * turn.incoming_snapshots / rate;
+      std::min(rate == 0 ? 0 : part.ByteSizeLong() * 1'000'000 * turn.incoming_snapshots / rate,
+               turn.env.knobs.vnode.snapshot_idle_timeout_us / 2);
   snapshot.end_part(part.last(), turn.env.clock.monotonic_us() + cost_us);
   if (part.last()) {
     // The local entries must not change between their comparison and the final batch.

@@ -351,8 +351,8 @@ TEST_CASE("snapshot: completes after a sender restart, a receiver restart or a l
   }
 }
 
-TEST_CASE("snapshot: part requests respect handoff_bytes_per_s") {
-  for (const uint64_t bytes_per_s : {0, 2000}) {  // 0 is unlimited
+TEST_CASE("snapshot: part requests respect handoff_bytes_per_s, and the sender's idle timeout") {
+  for (const uint64_t bytes_per_s : {0, 2000, 10}) {  // 0 is unlimited
     CAPTURE(bytes_per_s);
     VnodeHarness harness(3);
     fill_and_wipe(harness);
@@ -373,7 +373,7 @@ TEST_CASE("snapshot: part requests respect handoff_bytes_per_s") {
       CHECK(waited_ms == 0);
     } else {
       CHECK(waited_ms > 1000);
-      CHECK(waited_ms < 60'000);
+      CHECK(waited_ms < 30'000);
     }
     harness.options().handoff_bytes_per_s = 0;
     check_converges(harness, 2500);
