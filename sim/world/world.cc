@@ -681,6 +681,7 @@ void World::change_disk(uint32_t machine, const SimRecordStore* backup) {
   // The cluster may come to require the new version while the machine is not a member.
   if (!backup && may_inject(scenario_, FaultKind::kUpgrade)) node.upgrade();
   machines_[machine].old_records.reset();
+  machines_[machine].initial_replicas.clear();
   disk_oracle_.reset_node(machine);
   faults_->set_disk_corrupt(machine, false, now_us_);
   disk_changed_us_ = last_membership_change_us_ = now_us_;
@@ -818,6 +819,10 @@ void World::enter_phase(Phase phase) {
     }
   } else if (phase == Phase::kLoad) {
     mode = load_mode;
+    for (Machine& machine : machines_) {
+      for (const auto& [id, clock] : stored_clocks(machine.node->disk()))
+        machine.initial_replicas.insert(id);
+    }
     start_load();
   } else if (phase == Phase::kPermanentFaults) {
     mode = load_mode;

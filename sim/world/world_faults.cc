@@ -352,7 +352,8 @@ void World::watch_damage(uint32_t victim, PlacementId placement, Family family,
   }
 }
 
-// The other two replicas must be intact and current.
+// The other two replicas must be intact and current. If both are new, they may be copies of the
+// same replica, which have only one vote (D25).
 bool World::can_outvote_damage(uint32_t machine, const StoredKey& key,
                                PlacementId placement) const {
   if (!detects_damage(*sim_operator_->configuration_of(machine), key, scenario_.faults) ||
@@ -360,10 +361,14 @@ bool World::can_outvote_damage(uint32_t machine, const StoredKey& key,
       !why_not_quiescent().empty())
     return false;
   const crdt::VnodeClock clock = stored_clocks(node(machine).disk())[placement];
-  return std::ranges::count_if(machines_in_service(), [&](uint32_t owner) {
-           const auto clocks = stored_clocks(node(owner).disk());
-           return clocks.contains(placement) && clocks.at(placement) == clock;
-         }) == 3;
+  size_t others = 0, new_ones = 0;
+  for (const uint32_t owner : machines_in_service()) {
+    const auto clocks = stored_clocks(node(owner).disk());
+    if (owner == machine || !clocks.contains(placement) || clocks.at(placement) != clock) continue;
+    ++others;
+    new_ones += !machines_[owner].initial_replicas.contains(placement);
+  }
+  return others == 2 && new_ones < 2;
 }
 
 // A damaged replica may become the source of a new one, or lose one of its two rivals.

@@ -65,9 +65,10 @@ struct WorldState {
     std::unique_ptr<SimNode> node;
     uint64_t last_boot_us = 0;
     uint64_t last_crash_us = 0;
-    size_t known_members = 0;                              // including the removed ones
-    uint64_t last_join_us = 0;                             // when `known_members` last changed
-    uint32_t failed_boots = 0;                             // consecutive failures to start
+    std::set<PlacementId> initial_replicas;  // on its current disk, when the load began
+    size_t known_members = 0;                // including the removed ones
+    uint64_t last_join_us = 0;               // when `known_members` last changed
+    uint32_t failed_boots = 0;               // consecutive failures to start
     std::pair<uint64_t, uint64_t> inspected_digest{0, 0};  // the disk digest at the last inspection
 
     uint64_t stopping_since_us = 0;
