@@ -20,8 +20,12 @@ constexpr uint64_t kRemovalNoticeMs = 2'500;
 bool is_known_to_all(FaultHost& host, const SimNode& node) {
   return !node.is_up() || std::ranges::all_of(host.machines_in_service(), [&](uint32_t machine) {
     const SimNode& other = host.machine(machine);
-    return !other.is_up() || !other.shards()[0].is_ready() ||
-           other.shards()[0].configuration()->is_member(node.shards()[0].node());
+    if (!other.is_up() || !other.shards()[0].is_ready()) return true;
+    // Until a join command has taken effect, the node has a number in a cluster of its own.
+    const Configuration& configuration = *other.shards()[0].configuration();
+    return configuration.is_member(node.shards()[0].node()) &&
+           (configuration.cluster_id == node.shards()[0].configuration()->cluster_id ||
+            !host.accepts_clients(machine));
   });
 }
 }  // namespace
