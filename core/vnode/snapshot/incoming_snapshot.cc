@@ -24,6 +24,17 @@ void IncomingSnapshot::build_request(uint64_t now_us, pb::SnapshotPull* pull) {
   ++session_->attempts;
 }
 
+bool IncomingSnapshot::try_build_keepalive(uint64_t now_us, const VnodeKnobs& knobs,
+                                           pb::SnapshotPull* pull) {
+  if (session_->attempts != 0 || session_->part == 0 ||
+      now_us < session_->requested_us + knobs.snapshot_idle_timeout_us / 3)
+    return false;
+  build_request(now_us, pull);
+  pull->set_keepalive(true);
+  session_->attempts = 0;
+  return true;
+}
+
 bool IncomingSnapshot::should_request(uint64_t now_us, const VnodeKnobs& knobs,
                                       uint64_t extra_timeout_us) const {
   if (session_->attempts == 0) return session_->due_us <= now_us;

@@ -60,6 +60,9 @@ class IncomingSnapshot {
 
   // ---- requests
   void build_request(uint64_t now_us, pb::SnapshotPull* pull);
+  // Builds a keepalive if the rate limit has delayed the next request by a third of the sender's
+  // idle timeout. Otherwise returns false.
+  bool try_build_keepalive(uint64_t now_us, const VnodeKnobs& knobs, pb::SnapshotPull* pull);
   // When the request in flight was sent; nullopt if there is none.
   std::optional<uint64_t> requested_us() const {
     return session_->attempts == 0 ? std::nullopt : std::optional(session_->requested_us);

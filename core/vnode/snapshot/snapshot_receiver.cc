@@ -135,12 +135,10 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
   }
   for (const pb::KeyUpdate& update : part.log()) add_merged_dots(update);
   if (!snapshot.buffer_log(part, vnode.roles.epoch, vnode.clock).ok()) return abort_session();
-  // The shard's incoming snapshots share the configured rate. The pause after a large value must
-  // not outlast the sender's session, or every attempt would end at that value.
+  // The shard's incoming snapshots share the configured rate.
   const uint64_t rate = turn.options.handoff_bytes_per_s;
   const uint64_t cost_us =
-      std::min(rate == 0 ? 0 : part.ByteSizeLong() * 1'000'000 * turn.incoming_snapshots / rate,
-               turn.env.knobs.vnode.snapshot_idle_timeout_us / 2);
+      rate == 0 ? 0 : part.ByteSizeLong() * 1'000'000 * turn.incoming_snapshots / rate;
   snapshot.end_part(part.last(), turn.env.clock.monotonic_us() + cost_us);
   if (part.last()) {
     // The local entries must not change between their comparison and the final batch.
@@ -192,6 +190,10 @@ void SnapshotReceiver::poll() {
   if (snapshot.should_request(now_us, knobs, extra_us) ||
       turn.env.buggify(VnodeFaultPoint::kRequestPartWithoutDelay))
     request_part();
+  // The pause after a large value can outlast the sender's session, in every attempt.
+  if (pb::PeerMessage message;
+      snapshot.try_build_keepalive(now_us, knobs, message.mutable_snapshot_pull()))
+    send(snapshot.source(), message);
 }
 
 void SnapshotReceiver::advance() {

@@ -34,6 +34,7 @@ SnapshotSessionTable::Action SnapshotSessionTable::handle_request(NodeNumber rec
   // The receiver learns the sender's session ID only from part 0.
   if (pull.part() != 0 && pull.session() != session.id) return Action::kReject;
   session.requested_us = now_us;
+  if (pull.keepalive()) return Action::kNone;
   if (session.encoded_part.empty()) return Action::kNone;  // the part is still being read
   if (pull.part() == session.part) return Action::kResend;
   if (pull.part() != session.part + 1 || !session.next) return Action::kNone;

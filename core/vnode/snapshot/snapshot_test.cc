@@ -351,8 +351,8 @@ TEST_CASE("snapshot: completes after a sender restart, a receiver restart or a l
   }
 }
 
-TEST_CASE("snapshot: part requests respect handoff_bytes_per_s, and the sender's idle timeout") {
-  for (const uint64_t bytes_per_s : {0, 2000, 10}) {  // 0 is unlimited
+TEST_CASE("snapshot: part requests respect handoff_bytes_per_s") {
+  for (const uint64_t bytes_per_s : {0, 2000}) {  // 0 is unlimited
     CAPTURE(bytes_per_s);
     VnodeHarness harness(3);
     fill_and_wipe(harness);
@@ -373,11 +373,29 @@ TEST_CASE("snapshot: part requests respect handoff_bytes_per_s, and the sender's
       CHECK(waited_ms == 0);
     } else {
       CHECK(waited_ms > 1000);
-      CHECK(waited_ms < 30'000);
+      CHECK(waited_ms < 60'000);
     }
     harness.options().handoff_bytes_per_s = 0;
     check_converges(harness, 2500);
   }
+}
+
+TEST_CASE("snapshot: a session survives a pause that exceeds the sender's idle timeout") {
+  VnodeHarness harness(3);
+  fill_and_wipe(harness);
+  harness.options().handoff_bytes_per_s = 20;
+  REQUIRE(deliver_parts(harness, 1));  // larger than 2000 bytes
+  std::vector<vordb::pb::SnapshotPart> parts;
+  int waited_s = 0;
+  for (; parts.empty() && waited_s < 10'000; ++waited_s) {
+    harness.run_rounds(1, [&](const auto&, const vordb::pb::PeerMessage& message) {
+      if (message.has_snapshot_part()) parts.push_back(message.snapshot_part());
+      return message.has_snapshot_pull();
+    });
+  }
+  CHECK(waited_s > 40);
+  REQUIRE(parts.size() == 1);
+  CHECK(parts[0].part() == 1);
 }
 
 TEST_CASE("D16: a removed element is not resurrected by a late addition during a snapshot") {
