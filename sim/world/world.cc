@@ -15,6 +15,7 @@
 #include "core/env/membership_fault_points.h"
 #include "core/vnode/state/metrics.h"
 #include "sim/checkers/assertion_failure.h"
+#include "sim/machine/replica_reader.h"
 #include "sim/random/knob_randomization.h"
 #include "sim/world/convergence.h"
 
