@@ -84,7 +84,7 @@ uint64_t PeerViewTable::last_arrival_us(NodeNumber node) const {
 }
 
 bool PeerViewTable::update(const PeerView& view, const crdt::VnodeClock& durable_clock,
-                           uint64_t now_us, uint64_t delay_us) {
+                           uint64_t now_us, uint64_t delay_us, bool follows_silence) {
   Peer& peer = views_[view.replica.node];
   if (peer.latest.replica == view.replica && view.hlc < peer.latest.hlc) return false;
   const bool is_lagging = !durable_clock.covers(view.clock);
@@ -101,6 +101,8 @@ bool PeerViewTable::update(const PeerView& view, const crdt::VnodeClock& durable
   if (!peer.is_lagging) {
     peer.arrivals.lagging_since_us = now_us - std::min(delay_us, now_us);
     peer.arrivals.covered_us = peer.arrivals.latest_us;
+    // The missing mutations may be as old as the silence, rather than still in flight.
+    if (follows_silence) peer.arrivals.lagging_since_us = peer.arrivals.latest_us;
   }
   lagging_count_ = lagging_count_ + is_lagging - peer.is_lagging;
   peer.is_lagging = is_lagging;

@@ -38,9 +38,9 @@ class PeerViewTable {
   // Stores an announcement. Returns false and ignores it if it was reordered, that is, if the same
   // replica has already announced a higher timestamp.
   // `durable_clock` is this vnode's, and `now_us` is the monotonic time. `delay_us` is the time for
-  // which the announcement was queued.
+  // which the announcement was queued. `follows_silence`: see is_silent().
   bool update(const PeerView& view, const crdt::VnodeClock& durable_clock, uint64_t now_us,
-              uint64_t delay_us = 0);
+              uint64_t delay_us = 0, bool follows_silence = false);
   // Records which announcements the durable clock now covers. Call whenever it has grown.
   void record_durable(const crdt::VnodeClock& durable_clock) {
     if (lagging_count_ != 0) update_coverage(durable_clock);

@@ -85,6 +85,16 @@ TEST_CASE_FIXTURE(Fixture, "peer views: a site's lag excludes the mutations of o
   }
 }
 
+TEST_CASE_FIXTURE(Fixture, "peer views: after a silence, the lag counts from its beginning") {
+  PeerView ahead = view(2);
+  ahead.clock.add(Dot{{2, 16, 1}, 1});
+  for (const bool follows_silence : {false, true}) {
+    update(view(2), 1'000'000);
+    peers.update(ahead, durable, 9'000'000, /*delay_us=*/0, follows_silence);
+    CHECK(peers.lag_us(2, 9'000'000) == (follows_silence ? 8'000'000 : 0));
+  }
+}
+
 TEST_CASE("peers: announcements of one generation are ordered by timestamp") {
   Fixture c;
   PeerView newer = c.view(2);

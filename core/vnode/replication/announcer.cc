@@ -130,9 +130,11 @@ std::optional<Announcer::PeerUpdate> Announcer::receive(const pb::PeerMessage& m
   }
   const uint64_t now_us = turn.env.clock.monotonic_us();
   vnode.peers.record_site_coverage(from.node, vnode.durable.clock, turn.configuration);
+  const uint64_t last_us = vnode.peers.last_arrival_us(from.node);
   if (!vnode.peers.update(
           view, vnode.durable.clock, now_us,
-          queueing_delay_us(turn.clock_offsets, from.node, announcement.sent_us(), now_us)))
+          queueing_delay_us(turn.clock_offsets, from.node, announcement.sent_us(), now_us),
+          last_us != 0 && is_silent(last_us, now_us, turn.options.sync_interval_ms)))
     return std::nullopt;
   return update;
 }
