@@ -70,7 +70,12 @@ void AvailabilityProbe::record_reply(uint32_t tag, const ClientReply& reply, uin
   if (reply.kind != ClientReply::Kind::kError) {
     findings.record_check(Property::kPartitionsWritable, true);
     writes_.erase(tag);
-  } else if (now_us > write.first_sent_us + retry_us_) {
+    last_success_us_ = now_us;
+    return;
+  }
+  // The other writes of the probe can overload a node with a low `max_requests_in_flight`.
+  const bool is_shed = reply.error.message == "the node is overloaded";
+  if (now_us > std::max(write.first_sent_us, is_shed ? last_success_us_ : 0) + retry_us_) {
     findings.record_violation(
         Property::kPartitionsWritable,
         absl::StrCat("partition ", write.partition, " of bucket ", write.request.bucket,
