@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/config/ring.h"
+#include "core/coordinator/load/admission.h"
 #include "core/types/redis/data/key_layout.h"
 #include "sim/checkers/redis_model.h"
 
@@ -74,7 +75,7 @@ void AvailabilityProbe::record_reply(uint32_t tag, const ClientReply& reply, uin
     return;
   }
   // The other writes of the probe can overload a node with a low `max_requests_in_flight`.
-  const bool is_shed = reply.error.message == "the node is overloaded";
+  const bool is_shed = reply.error.message == coordinator::kOverloadedMessage;
   if (now_us > std::max(write.first_sent_us, is_shed ? last_success_us_ : 0) + retry_us_) {
     findings.record_violation(
         Property::kPartitionsWritable,
