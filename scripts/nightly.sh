@@ -102,13 +102,15 @@ step_properties() {
       --output-on-failure --no-tests=error
 }
 
-# Checks every model, the largest ones up to the memory limit. The model `canary` contains a violation, which must be found.
+# Checks every model. The model `canary` contains a violation, which must be found. Only `move-two`,
+# which needs more than 4 GB, may end at the memory limit.
 step_explore() {
   build release vordb-sim || return 1
-  local name status failed=0
+  local name status partial failed=0
   while read -r name _; do
-    status=0
-    limited 3600 build/release/bin/vordb-sim explore "$name" --allow-partial --jobs "$jobs" \
+    status=0 partial=()
+    [ "$name" != move-two ] || partial=(--allow-partial)
+    limited 3600 build/release/bin/vordb-sim explore "$name" "${partial[@]}" --jobs "$jobs" \
       >"$out/explore.$name.txt" || status=$?
     tail -1 "$out/explore.$name.txt" | sed "s/^/$name: /"
     [ "$status" -eq "$([ "$name" = canary ] && echo 1 || echo 0)" ] || failed=1
