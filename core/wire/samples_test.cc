@@ -13,6 +13,7 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -20,7 +21,9 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
 #include "core/base/hex.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/consensus/ballot.h"
@@ -29,6 +32,8 @@
 #include "core/wire/peer_check.h"
 #include "core/wire/peer_wire.h"
 #include "proto/client.pb.h"
+#include "proto/dump.pb.h"
+#include "proto/node_report.pb.h"
 #include "proto/options.pb.h"
 #include "proto/peer.pb.h"
 
@@ -352,7 +357,61 @@ std::unique_ptr<AnyMessage> record_in(Table table, std::string* name) {
   return nullptr;
 }
 
+// The fields of each message as NUMBER:NAME:TYPE, and the values of each enum as NUMBER:NAME.
+using Schema = std::map<std::string, std::vector<std::string>>;
+
+void add_to_schema(const Descriptor* type, Schema* schema) {
+  const auto name_of = [](const auto* named) {
+    return named->full_name().substr(named->file()->package().size() + 1);
+  };
+  const auto [fields, is_new] = schema->try_emplace(name_of(type));
+  for (int i = 0; is_new && i < type->field_count(); ++i) {
+    const FieldDescriptor* field = type->field(i);
+    std::string field_type = field->type_name();
+    if (const Descriptor* message = field->message_type()) {
+      field_type = name_of(message);
+      add_to_schema(message, schema);
+    } else if (const auto* values = field->enum_type()) {
+      field_type = name_of(values);
+      auto& recorded = (*schema)[field_type];
+      for (int v = int(recorded.size()); v < values->value_count(); ++v)
+        recorded.push_back(absl::StrCat(values->value(v)->number(), ":", values->value(v)->name()));
+    }
+    fields->second.push_back(absl::StrCat(field->number(), ":", field->name(), ":", field_type,
+                                          field->is_repeated() ? "[]" : ""));
+  }
+}
+
 }  // namespace
+
+// A sample has only the fields that existed when it was written.
+TEST_CASE("samples: every field keeps its number and type") {
+  Schema schema;
+  for (const Descriptor* root : {pb::Request::descriptor(), pb::NodeRecord::descriptor(),
+                                 pb::PeerMessage::descriptor(), pb::ClusterMessage::descriptor(),
+                                 pb::NodeReport::descriptor(), pb::DumpFrame::descriptor()}) {
+    for (int i = 0; i < root->file()->message_type_count(); ++i)
+      add_to_schema(root->file()->message_type(i), &schema);
+  }
+  const std::string file = kSamplesDir + "fields.txt";
+  std::ifstream stream(file);
+  for (std::string line; std::getline(stream, line);) {
+    const std::vector<std::string> words = absl::StrSplit(line, ' ');
+    for (size_t i = 1; i < words.size(); ++i) {
+      CHECK_MESSAGE(std::erase(schema[words[0]], words[i]) == 1,
+                    words[0] << " has lost " << words[i] << ", which older versions use");
+    }
+  }
+  for (const auto& [type, added] : schema) {
+    if (added.empty()) continue;
+    const std::string line = absl::StrCat(type, " ", absl::StrJoin(added, " "));
+    if (std::getenv("VORDB_REWRITE_SAMPLES")) {
+      std::ofstream(file, std::ios::app) << line << "\n";
+    } else {
+      FAIL_CHECK("fields.txt lacks '" << line << "': add it with VORDB_REWRITE_SAMPLES=1");
+    }
+  }
+}
 
 TEST_CASE("samples: every peer message has a sample that passes validation") {
   for (const FieldDescriptor* body : peer_bodies()) {
@@ -442,7 +501,7 @@ TEST_CASE("samples: the directory has no unused sample") {
   for (const auto& file : std::filesystem::recursive_directory_iterator(kSamplesDir)) {
     if (!file.is_regular_file()) continue;
     const std::string name = std::filesystem::relative(file.path(), kSamplesDir).string();
-    CHECK_MESSAGE((name == "README.md" || seen().contains(name)), name);
+    CHECK_MESSAGE((name == "README.md" || name == "fields.txt" || seen().contains(name)), name);
   }
 }
 
