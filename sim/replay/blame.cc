@@ -32,10 +32,10 @@ class Blamer {
     if (const absl::Status status = replay_all(); !status.ok()) return status;
     blame_.forks = options_.forks;
     blame_.decisions = decisions_.size();
-    for (uint64_t span = 0; span <= kInitialSpans && options_.has_time(); ++span)
-      sample(decisions_.size() * span / kInitialSpans);
-    sample(decisions_.size());
-    blame_.is_complete = bisect_jumps();
+    uint64_t span = 0;
+    while (span < kInitialSpans && try_sample(decisions_.size() * span / kInitialSpans)) ++span;
+    try_sample(decisions_.size());
+    blame_.is_complete = span == kInitialSpans && bisect_jumps();
     for (const auto& [kept, point] : points_) blame_.curve.push_back(point);
     for (size_t i = 0; i + 1 < blame_.curve.size(); ++i) {
       const BlamePoint& before = blame_.curve[i];
@@ -85,19 +85,22 @@ class Blamer {
         after = &high;
       }
       if (before == nullptr) return true;
-      if (!options_.has_time()) return false;
-      sample(before->prefix_length + (after->prefix_length - before->prefix_length) / 2);
+      if (!try_sample(before->prefix_length + (after->prefix_length - before->prefix_length) / 2))
+        return false;
     }
   }
 
-  void sample(uint64_t kept) {
-    if (points_.contains(kept)) return;
+  // Returns false, and discards the point, if time ran out before all forks had ended.
+  bool try_sample(uint64_t kept) {
+    if (points_.contains(kept)) return true;
     BlamePoint point{kept, event_of(kept)};
     point.time_us = times_us_[point.event];
     // A fork that keeps all decisions is the failing run itself.
     point.failed_forks = kept == decisions_.size() ? options_.forks : count_failures(point);
+    if (kept != decisions_.size() && !options_.has_time()) return false;
     points_[kept] = point;
     if (options_.progress) options_.progress(points_.size());
+    return true;
   }
 
   // Returns the event during which the decision after the first `kept` was made.
@@ -128,6 +131,7 @@ class Blamer {
   // Fork i uses the same seed at every point, so that adjacent points differ only in the kept
   // decisions.
   bool fork_fails(uint64_t event, const std::shared_ptr<const Script>& kept, uint32_t fork) const {
+    if (!options_.has_time()) return false;
     // The decisions of event 0 are made while the world is constructed.
     Chooser chooser(event == 0 ? fork + 1 : recording_.run.seed);
     chooser.replay_script(event == 0 ? kept : recording_.script);

@@ -72,10 +72,16 @@ TEST_CASE("blame: returns a deterministic partial result when time runs out" *
   const Scenario scenario = one_way_partition();
   const Recording recording = failing_recording(scenario);
   BlameOptions options = options_for(8);
-  int points = 0;
-  options.has_time = [&] { return ++points <= 4; };
+  // The time runs out during the fifth point.
+  int forks = 0;
+  options.has_time = [&] { return forks < 4 * 8 + 3; };
+  options.run_isolated = [&](uint32_t count, const std::function<bool(uint32_t)>& body) {
+    uint32_t failed = 0;
+    for (uint32_t fork = 0; fork < count; ++fork, ++forks) failed += body(fork);
+    return failed;
+  };
   const absl::StatusOr<BlameResult> blame = sim::blame(recording, scenario, options);
-  points = 0;
+  forks = 0;
   const absl::StatusOr<BlameResult> again = sim::blame(recording, scenario, options);
   REQUIRE_MESSAGE(blame.ok(), blame.status().ToString());
   REQUIRE_MESSAGE(again.ok(), again.status().ToString());
@@ -84,6 +90,9 @@ TEST_CASE("blame: returns a deterministic partial result when time runs out" *
   CHECK(blame->curve.size() == 5);
   REQUIRE(!blame->jumps.empty());
   CHECK(!blame->jumps[0].is_exact());
+  const absl::StatusOr<BlameResult> no_time = sim::blame(recording, scenario, options);
+  CHECK(no_time->curve.size() == 1);
+  CHECK(!no_time->is_complete);
 }
 
 TEST_CASE("blame: rejects a passing run and a recording that diverges") {

@@ -113,11 +113,11 @@ std::string report_of(const BlameJob& job, const BlameResult& blame, double seco
   if (!blame.jumps.empty()) debugger.go_to_end();
   for (const BlameJump& jump : blame.jumps)
     absl::StrAppend(&text, format_jump(blame, jump, debugger));
-  if (blame.jumps.empty())
-    absl::StrAppend(
-        &text,
-        "\nno single cause found: no decision raises the failure probability by 1/8 or more\n");
-  return text;
+  if (!blame.jumps.empty()) return text;
+  if (!blame.is_complete)
+    return text + "\nno cause found in time: increase --seconds, or reduce --forks\n";
+  return text +
+         "\nno single cause found: no decision raises the failure probability by 1/8 or more\n";
 }
 
 int write_page(const BlameJob& job, const BlameResult& blame) {
