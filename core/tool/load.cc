@@ -88,9 +88,8 @@ class Loader {
   }
 
   pb::BucketConfig target_config(pb::BucketConfig bucket) const {
-    const bool is_default = bucket.name() == row_of(type_of(bucket)).default_bucket;
     if (!arguments_.into.empty()) bucket.set_name(arguments_.into);
-    if (arguments_.quorums.empty() || (is_default && arguments_.into.empty())) return bucket;
+    if (arguments_.quorums.empty()) return bucket;
     bucket.set_write_quorum(arguments_.quorums[0]);
     bucket.set_read_quorum(arguments_.quorums[1]);
     bucket.set_replication_n(arguments_.quorums[2]);

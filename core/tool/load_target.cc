@@ -339,9 +339,14 @@ void LoadTarget::recreate_bucket(const pb::BucketConfig& bucket) {
 
 uint64_t LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
   const pb::BucketConfig* retained = retained_bucket(bucket);
-  if (retained && bucket.has_ttl_seconds() && !MessageDifferencer::Equals(*retained, bucket))
-    env_.warn(fmt::format("the bucket {} keeps its settings ({}); the dump has {}", bucket.name(),
-                          describe_settings(*retained), describe_settings(bucket)));
+  // The quorums are those of the dump or of --quorums, and 0 if neither has any.
+  if (retained && bucket.write_quorum() != 0) {
+    pb::BucketConfig wanted = *retained;
+    wanted.MergeFrom(bucket);
+    if (!MessageDifferencer::Equals(*retained, wanted))
+      env_.warn(fmt::format("the bucket {} keeps its settings ({}) instead of ({})", bucket.name(),
+                            describe_settings(*retained), describe_settings(wanted)));
+  }
   if (options_.replace && existing_.contains(bucket.name()))
     deletions_.push_back("the bucket " + bucket.name());
   if (!retained) {

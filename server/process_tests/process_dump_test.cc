@@ -139,7 +139,10 @@ TEST_CASE("dump: all types, expiration times and settings survive a move to a sm
   succeed(target.node(), target.load(dump) + " --bucket carts --into old-carts");
   CHECK(succeed(target.node(), "members cart --bucket old-carts") == "\na\n");
   succeed(target.node(), "bucket delete old-carts --yes");
-  succeed(target.node(), target.load(dump) + " --quorums 1,1,3 --replace --yes");
+  const ProgramResult replaced =
+      run(target.node(), target.load(dump) + " --quorums 1,1,2 --replace --yes");
+  CHECK(replaced.exit_status == 0);
+  CHECK(has_substring(replaced.err, "__default_lww__ keeps its settings (no TTL, N=3, W=1, R=1)"));
   CHECK(contents_of(target.node()) == records_of(lines));
 }
 
