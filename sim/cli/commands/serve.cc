@@ -338,6 +338,9 @@ int serve(const ServeArguments& arguments) {
   if (const std::vector<std::string> left = steps.unfinished_steps(); !left.empty())
     absl::StrAppend(&notes, "\nwarning: the run ended before ", pluralize(left.size(), "step"),
                     " had finished, starting with: ", server::printable(left[0]), "\n");
+  if (!result.findings.has_no_violations() &&
+      result.findings.violations()[0].property == Property::kClusterConvergence)
+    notes += "\nnote: a change with `vordb-cli cluster` also fails this check; use steps instead\n";
   // A user at a terminal has seen the failure already.
   const bool has_failed_step =
       !steps.failed_lines().empty() && (status.has_value() || isatty(STDIN_FILENO) == 0);
