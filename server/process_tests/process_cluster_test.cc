@@ -253,7 +253,8 @@ TEST_CASE("a node with seeds reports joining and serves no requests until a seed
   CHECK(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 503);
   CHECK(node.http("GET", "/kv/k").status == 503);
   CHECK(node.http("GET", "/readyz").status == 503);
-  CHECK(response_contains(node, "/readyz", "not yet been admitted by any of the seed_nodes"));
+  CHECK(poll_until(20000,
+                   [&] { return response_contains(node, "/readyz", seed.cluster_address()); }));
   CHECK(node.http("GET", "/healthz").status == 200);
   seed.start();
   CHECK(poll_until(20000,
