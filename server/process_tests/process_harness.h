@@ -124,7 +124,8 @@ class NodeProcess {
   const std::string& recorder_dir() const { return recorder_dir_; }
   // The log output of all starts of this node.
   std::string log() const;
-  // Sends SIGHUP, and fails the test unless `expected_log` is logged afterwards.
+  // Sends SIGHUP, and fails the test unless `expected_log` is logged after the last start or
+  // reload. The node may have reloaded a changed file by itself before the signal.
   void reload(const std::string& expected_log);
 
  private:
@@ -134,6 +135,7 @@ class NodeProcess {
   std::vector<std::string> flags_;
   std::map<std::string, std::string> environment_;
   std::string log_path_;
+  size_t log_size_after_load_ = 0;
   std::string recorder_dir_;
   std::vector<std::string> recordings_;  // the flight recordings of earlier starts
   uint16_t http_port_ = free_port();

@@ -282,6 +282,7 @@ void NodeProcess::start(const std::vector<std::string>& extra_flags) {
   launch(extra_flags);
   const bool finished = poll_until(15000, [&] { return has_exited() || is_ready(); });
   REQUIRE_MESSAGE((finished && !has_exited()), "log:\n" << log());
+  log_size_after_load_ = log().size();
 }
 
 bool NodeProcess::is_ready() {
@@ -322,11 +323,12 @@ void NodeProcess::kill_hard() {
 }
 
 void NodeProcess::reload(const std::string& expected_log) {
-  const size_t before = log().size();
+  const size_t before = log_size_after_load_;
   signal(SIGHUP);
   const bool found =
       poll_until(15000, [&] { return log().find(expected_log, before) != std::string::npos; });
   REQUIRE_MESSAGE(found, expected_log << " is not in the log:\n" << log());
+  log_size_after_load_ = log().size();
 }
 
 ProgramResult NodeProcess::cli(const std::vector<std::string>& arguments) const {
