@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "core/cluster/config/configuration.h"
 #include "core/cluster/config/ring.h"
+#include "core/coordinator/load/admission.h"
 #include "core/types/redis/data/key_layout.h"
 #include "sim/checkers/redis_model.h"
 
@@ -12,7 +13,7 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr uint32_t kMaxProbesInFlight = 256;
+constexpr size_t kMaxProbesInFlight = 256;
 
 // Returns a write for each partition of the bucket.
 std::map<uint32_t, ClientRequest> probe_requests(const Bucket& bucket, uint32_t ring_size) {
@@ -53,8 +54,7 @@ void AvailabilityProbe::start(const std::vector<SimNode*>& nodes, uint64_t retry
 }
 
 void AvailabilityProbe::step(const std::vector<SimNode*>& nodes, uint64_t now_us) {
-  // The probe must not overload a node by itself.
-  size_t left = std::min(kMaxProbesInFlight, nodes[0]->options().max_requests_in_flight);
+  size_t left = kMaxProbesInFlight;
   for (auto& [tag, write] : writes_) {
     if (left-- == 0) return;
     SimNode& node = *nodes[write.node];
@@ -71,7 +71,12 @@ void AvailabilityProbe::record_reply(uint32_t tag, const ClientReply& reply, uin
   if (reply.kind != ClientReply::Kind::kError) {
     findings.record_check(Property::kPartitionsWritable, true);
     writes_.erase(tag);
-  } else if (now_us > write.first_sent_us + retry_us_) {
+    last_success_us_ = now_us;
+    return;
+  }
+  // The other writes of the probe can overload a node with a low `max_requests_in_flight`.
+  const bool is_shed = reply.error.message == coordinator::kOverloadedMessage;
+  if (now_us > std::max(write.first_sent_us, is_shed ? last_success_us_ : 0) + retry_us_) {
     findings.record_violation(
         Property::kPartitionsWritable,
         absl::StrCat("partition ", write.partition, " of bucket ", write.request.bucket,

@@ -34,6 +34,7 @@ class AvailabilityProbe {
 
   std::map<uint32_t, Write> writes_;  // by tag
   uint64_t retry_us_ = 0;
+  uint64_t last_success_us_ = 0;
 };
 
 }  // namespace vordb::sim
