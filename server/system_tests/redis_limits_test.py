@@ -42,7 +42,7 @@ class TransactionTest(LimitTest):
         client.call("SADD", "h", *range(3000))
         client.pipeline([["SET", "h", "replaces the set"], ["DEL", "h"]])
         for number in range(3):
-            client.pipeline([["HINCRBY", "h", f"{number}.{i}", 1] for i in range(1000)])
+            self.assertEqual(set(client.pipeline([["HINCRBY", "h", f"{number}.{i}", 1] for i in range(1000)])), {(":", 1)})
             fields, deleted = transaction(client, ["HKEYS", "h"], ["DEL", "h"])
             self.assertEqual((len(fields), deleted), (1000, 1))
 
