@@ -95,9 +95,13 @@ class Blamer {
     if (points_.contains(kept)) return true;
     BlamePoint point{kept, event_of(kept)};
     point.time_us = times_us_[point.event];
-    // A fork that keeps all decisions is the failing run itself.
-    point.failed_forks = kept == decisions_.size() ? options_.forks : count_failures(point);
-    if (kept != decisions_.size() && !options_.has_time()) return false;
+    if (kept == decisions_.size()) {
+      // A fork that keeps all decisions is the failing run itself.
+      point.failed_forks = options_.forks;
+    } else {
+      point.failed_forks = count_failures(point);
+      if (!options_.has_time()) return false;
+    }
     points_[kept] = point;
     if (options_.progress) options_.progress(points_.size());
     return true;
