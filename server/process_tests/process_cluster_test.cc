@@ -255,6 +255,7 @@ TEST_CASE("a node with seeds reports joining and serves no requests until a seed
   CHECK(node.http("GET", "/readyz").status == 503);
   CHECK(poll_until(20000,
                    [&] { return response_contains(node, "/readyz", seed.cluster_address()); }));
+  CHECK(response_contains(node, "/readyz", "(seed_nodes); check that they are running"));
   CHECK(node.http("GET", "/healthz").status == 200);
   seed.start();
   CHECK(poll_until(20000,
