@@ -81,7 +81,8 @@ void ClusterHarness::drop_data_from(size_t node) {
 bool ClusterHarness::settle(size_t node) {
   for (bool progressed = false;; progressed = true) {
     end_turn(node);
-    std::vector<DiskEvent> events = disk(node).take_reads();
+    std::vector<DiskEvent> events;
+    if (!stalls_reads) events = disk(node).take_reads();
     while (disk(node).pending_batches() > 0) events.push_back(disk(node).make_durable());
     if (events.empty() && at(node).local_messages.empty()) return progressed;
     for (DiskEvent& event : events) deliver(node, std::move(event));

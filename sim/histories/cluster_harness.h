@@ -78,6 +78,8 @@ class ClusterHarness : public TestCluster {
   void set_clock_error(size_t node, int64_t ms) { edit(node).clock_error_ms = ms; }
   // The node that gets no ticks and no messages, as if its process were suspended.
   std::optional<size_t> paused_node;
+  // While this is set, the reads of disks with `async_reads` do not complete.
+  bool stalls_reads = false;
   // Delivers all messages and makes all batches durable, until the cluster is quiescent.
   void settle();
   // Ticks every shard for `ms` milliseconds and settles after each tick.

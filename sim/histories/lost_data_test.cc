@@ -210,6 +210,50 @@ TEST_CASE("H12: a home does not build on a lost summary, member or row of a larg
   CHECK(run("RPUSH key e#", "LPOP key", crdt::kListElementTag, "e1000") == "$5\r\ne1000\r\n");
 }
 
+TEST_CASE("H12: a key with few large members is compared once, and with the named ones") {
+  Sites c("aaa");
+  c.create_database(/*quorum=*/2);
+  const size_t home = home_of(c, "key");
+  c.redis(0, "HSET key field 5");
+  for (int i = 0; i < 20; ++i) {
+    ClientRequest request = Sites::redis_request("HSET key f v");
+    const std::string name = std::to_string(i), value(900'000, 'v');
+    request.value =
+        redis::encode_command(std::vector<std::string_view>{"HSET", "key", name, value});
+    REQUIRE(c.succeeds(0, request));
+  }
+  c.run_for(3'000);
+  tamper(c, home, "field");
+  CHECK(run_until_repaired(c, "HINCRBY key field 1") == ":6\r\n");
+  c.redis(0, "HGET key field");
+  c.disk(home).range_reads = 0;
+  CHECK(c.redis(0, "HSETNX key field 1") == ":0\r\n");
+  CHECK(c.disk(home).range_reads <= 2);
+}
+
+TEST_CASE("H12: slow disks do not multiply the copies of a comparison") {
+  Sites c("aaa");
+  c.create_database(/*quorum=*/2);
+  c.redis(0, "SADD key member");
+  c.run_for(3'000);
+  tamper(c, home_of(c, "key"), "nothing");
+  for (size_t node = 0; node < c.nodes(); ++node) c.disk(node).async_reads = true;
+  std::map<uint64_t, int> requests;  // by comparison
+  c.drop_filter = [&](const pb::PeerMessage& message) {
+    if (message.has_compare_request()) ++requests[message.compare_request().id()];
+    return false;
+  };
+  c.stalls_reads = true;
+  const ClientId client = c.submit(0, Sites::redis_request("SMEMBERS key"));
+  c.run_for(700);
+  c.stalls_reads = false;
+  c.run_for(200);
+  REQUIRE(c.reply(client));
+  CHECK(c.reply(client)->value == "*1\r\n$6\r\nmember\r\n");
+  REQUIRE(!requests.empty());
+  for (const auto& comparison : requests) CHECK(comparison.second == 2);  // one per other owner
+}
+
 TEST_CASE("D21: a scrub corrects the summary of a key that fills several pages") {
   Sites c("aaa");
   c.create_database();

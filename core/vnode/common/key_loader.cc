@@ -25,8 +25,9 @@ EntryLoader entry_loader(const Component& component, KeyTask& task) {
 
 void KeyLoader::plan(KeyTask& task, types::LoadPlan&& plan) const {
   task.load = {.entries = EntryLoader::make_load(std::move(plan))};
-  // Only a client's command can be rejected as too large. It may always load 32 MiB.
-  if (std::holds_alternative<MutateTask>(task.action))
+  // Only a client's command, or its comparison, can be too large. It may always load 32 MiB.
+  if (std::holds_alternative<MutateTask>(task.action) ||
+      std::holds_alternative<CompareTask>(task.action))
     task.load.entries.max_bytes = std::max<uint64_t>(2 * turn.options.max_reply_bytes, 32 << 20);
 }
 

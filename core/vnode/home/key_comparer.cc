@@ -18,7 +18,8 @@ namespace {
 // is cached or scanned anyway, and the second if it is used for the first time.
 constexpr uint32_t kMaxScannedMembers = 1000;
 constexpr uint32_t kMaxPrefetchedMembers = 128;
-constexpr uint64_t kMaxCopiedBytes = 16 << 20;
+// Its size must also be at most this many bytes times that limit.
+constexpr uint64_t kMaxBytesPerMember = 16 << 10;
 constexpr uint32_t kImmediateRounds = 3;
 constexpr uint64_t kFirstComparisonRetryUs = 50'000;
 
@@ -30,6 +31,10 @@ uint32_t whole_key_limit(const Selection& selection, const KeyCache::Coverage& c
   if (selection.scan == MemberScan::kNone || selection.scan == MemberScan::kSample) return limit;
   return selection.limit == 0 ? kMaxScannedMembers
                               : std::clamp(selection.limit, limit, kMaxScannedMembers);
+}
+
+uint64_t next_retry_us(uint64_t since_us, uint64_t now_us) {
+  return now_us + std::max(kFirstComparisonRetryUs, now_us - since_us);
 }
 
 CompareTask& action_of(KeyTask& task) { return std::get<CompareTask>(task.action); }
@@ -107,8 +112,7 @@ KeyComparer::Comparison& KeyComparer::add(KeyTask&& task, uint8_t quorum) {
 }
 
 void KeyComparer::begin_round(Comparison& comparison) {
-  const uint64_t now_us = turn.env.clock.monotonic_us();
-  comparison.retry_us = now_us + std::max(kFirstComparisonRetryUs, now_us - comparison.since_us);
+  comparison.retry_us = next_retry_us(comparison.since_us, turn.env.clock.monotonic_us());
   ++comparison.rounds;
   CompareTask& action = action_of(comparison.task);
   if (comparison.rounds == 1 || !action.shares_latch)
@@ -260,7 +264,7 @@ void KeyComparer::poll() {
     if (now_us > comparison.since_us + timeout_us) {
       state_.concluded_.push_back(current->first);
       state_.comparisons_.erase(current);
-    } else if (!comparison.has_passed && now_us >= comparison.retry_us) {
+    } else if (!comparison.has_passed && comparison.own && now_us >= comparison.retry_us) {
       begin_round(comparison);
     }
   }
@@ -298,7 +302,9 @@ void KeyComparer::plan_copy(KeyTask& task) {
                             .limit = action_of(task).limit,
                             .skips_large_key = true};
   KeyLoader(*this).plan(task, can_vote ? types::LoadPlan{true, selection} : types::LoadPlan{});
-  task.load.entries.max_bytes = kMaxCopiedBytes;
+  if (selection.limit != 0)
+    task.load.entries.max_bytes =
+        kMaxBytesPerMember * std::max(selection.limit, kMaxPrefetchedMembers);
 }
 
 // No other task changes the key meanwhile, so the entries reflect exactly the clock at the end.
@@ -307,6 +313,8 @@ TaskStatus KeyComparer::make_copy(KeyTask& task, ReadResult* read_result) {
   if (!read_result) plan_copy(task);
   if (loader.load(task, {read_result}) == LoadProgress::kWaiting) return TaskStatus::kWaiting;
   EntryLoad& load = task.load.entries;
+  if (load.is_too_large && std::exchange(action_of(task).limit, 0) != 0)
+    return make_copy(task, /*read_result=*/nullptr);
   if (!action_of(task).ranges.empty() && load.extensions == 0 && load.has_header &&
       is_loaded(task)) {
     std::vector<types::Fetch> fetches;
@@ -320,6 +328,9 @@ TaskStatus KeyComparer::make_copy(KeyTask& task, ReadResult* read_result) {
   if (action.requester != 0) {
     if (!vnode.is_erased()) respond(action, copy);
   } else if (Comparison* comparison = find_pending(action.id)) {
+    // The other owners need about as long for their copies, and a further round would delay them.
+    if (!comparison->own)
+      comparison->retry_us = next_retry_us(comparison->since_us, turn.env.clock.monotonic_us());
     comparison->own = std::move(copy);
     comparison->own
         ? count_votes(*comparison)
