@@ -17,4 +17,9 @@ std::string page_end_after(std::string_view subkey) {
              : std::string(subkey) + '\0';
 }
 
+// The first page starts at the tag of the type, or at the tag and the hash 0.
+bool is_later_page(std::string_view begin) {
+  return begin.find_first_not_of('\0', 1) != std::string_view::npos;
+}
+
 }  // namespace vordb::types

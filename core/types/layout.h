@@ -50,6 +50,8 @@ std::string_view member_of(std::string_view subkey);
 // a Redis member begins with a hash of its name. Members with the same hash are on the same page,
 // so that the hash can serve as a cursor.
 std::string page_end_after(std::string_view subkey);
+// Whether a page of Redis members that starts at `begin` continues an earlier page.
+bool is_later_page(std::string_view begin);
 
 // A planned read of one entry, or of the subkeys in [begin, end).
 struct Fetch {

@@ -229,6 +229,10 @@ TEST_CASE("H12: a key with few large members is compared once, and with the name
   c.disk(home).range_reads = 0;
   CHECK(c.redis(0, "HSETNX key field 1") == ":0\r\n");
   CHECK(c.disk(home).range_reads <= 2);
+  const size_t peer = (home + 1) % 3;
+  c.disk(peer).range_reads = 0;
+  CHECK(c.redis(0, "HSCAN key 2000000000 COUNT 1000").starts_with("*2"));
+  CHECK(c.disk(peer).range_reads == 0);
 }
 
 TEST_CASE("H12: slow disks do not multiply the copies of a comparison") {

@@ -28,7 +28,9 @@ uint32_t whole_key_limit(const Selection& selection, const KeyCache::Coverage& c
   if (cached.has_all_members) return kMaxScannedMembers;
   const uint32_t limit =
       cached.is_compared || selection.is_header_only() ? 0 : kMaxPrefetchedMembers;
-  if (selection.scan == MemberScan::kNone || selection.scan == MemberScan::kSample) return limit;
+  if (selection.scan == MemberScan::kNone || selection.scan == MemberScan::kSample ||
+      (selection.scan == MemberScan::kPage && types::is_later_page(selection.begin)))
+    return limit;
   return selection.limit == 0 ? kMaxScannedMembers
                               : std::clamp(selection.limit, limit, kMaxScannedMembers);
 }
