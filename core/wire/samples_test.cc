@@ -357,7 +357,8 @@ std::unique_ptr<AnyMessage> record_in(Table table, std::string* name) {
   return nullptr;
 }
 
-// The fields of each message as NUMBER:NAME:TYPE, and the values of each enum as NUMBER:NAME.
+// The fields of each message as NUMBER:NAME:TYPE, and the values of each enum as NUMBER:NAME. A
+// type ends with [] if the field is repeated, ? if it is optional, or | and the name of its oneof.
 using Schema = std::map<std::string, std::vector<std::string>>;
 
 void add_to_schema(const Descriptor* type, Schema* schema) {
@@ -377,8 +378,13 @@ void add_to_schema(const Descriptor* type, Schema* schema) {
       for (int v = int(recorded.size()); v < values->value_count(); ++v)
         recorded.push_back(absl::StrCat(values->value(v)->number(), ":", values->value(v)->name()));
     }
-    fields->second.push_back(absl::StrCat(field->number(), ":", field->name(), ":", field_type,
-                                          field->is_repeated() ? "[]" : ""));
+    if (field->is_repeated()) field_type += "[]";
+    if (const auto* oneof = field->real_containing_oneof()) {
+      field_type += "|" + oneof->name();
+    } else if (field->has_presence() && !field->message_type()) {
+      field_type += "?";
+    }
+    fields->second.push_back(absl::StrCat(field->number(), ":", field->name(), ":", field_type));
   }
 }
 
