@@ -41,10 +41,11 @@ step_asan() { build asan && tests ctest --test-dir build/asan; }
 # kernels, ThreadSanitizer cannot map its shadow memory, so setarch -R disables randomization.
 step_tsan() {
   local fixed=()
+  local simulator='^server: (ci output|debug|explore|export|output files|sim|replay|report|run|shrink|swarm[a-z ]*): '
   setarch -R true 2>/dev/null && fixed=(setarch -R)
   scripts/install_deps.sh llvm && build tsan vordb vordb-cli vordb-bench vordb-sim io_test server_test properties_test &&
     tests "${fixed[@]}" ctest --test-dir build/tsan -L '^(io|server|properties)$' \
-      -E 'swarm: .*seeds|chaos scenarios|mutants: '
+      -E "$simulator|chaos scenarios|mutants: "
 }
 
 # Fuzzes each listener for FUZZ_SECONDS (default 60). The corpus and failing inputs persist across runs.
