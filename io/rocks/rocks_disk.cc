@@ -19,6 +19,12 @@ namespace {
 
 rocksdb::Slice slice(std::string_view bytes) { return rocksdb::Slice(bytes.data(), bytes.size()); }
 
+// A large value is returned as an event even if it is in memory. The requests for its key that
+// arrive meanwhile then share the read, instead of each copying the value on the shard's thread.
+bool is_large(const ReadResult& result) {
+  return !result.records.empty() && result.records[0].value.size() >= 256 << 10;
+}
+
 rocksdb::Status read_point(rocksdb::DB& db, const rocksdb::ReadOptions& options,
                            rocksdb::ColumnFamilyHandle* family, const ReadRequest& request,
                            ReadResult& result) {
@@ -140,6 +146,12 @@ std::optional<ReadResult> RocksDisk::read(ActorId actor, OpId op, const ReadRequ
     std::optional<ReadResult> result =
         read_store(store_, request, view.get(), rocksdb::ReadTier::kBlockCacheTier);
     if (view) cache_predictor_.record(/*is_hit=*/result.has_value());
+    if (result && !view && is_large(*result)) {
+      std::vector<DiskEvent> events;
+      events.push_back({DiskEvent::Kind::kRead, actor, op, *std::move(result)});
+      channel_->deliver(std::move(events));
+      return std::nullopt;
+    }
     if (result) return result;
   }
   // The time that a background read spends in the queue does not indicate a slow device.

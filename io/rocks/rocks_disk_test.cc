@@ -325,6 +325,20 @@ TEST_CASE("rocks: a waiting background read neither delays clients nor counts as
   CHECK(inbox.wait(2)[1][0].op == 1);
 }
 
+TEST_CASE("rocks: a large cached value is returned as an event, so that requests can share it") {
+  TempDir temp;
+  const auto store = open_store(small_store_options(temp.path(), 1));
+  Inbox inbox;
+  RocksDisk disk(*store, inbox.deliver());
+  Batch batch;
+  batch.put(1, "small", "v");
+  batch.put(1, "large", std::string(300'000, 'v'));
+  REQUIRE(disk.commit_at_start(batch).ok());
+  CHECK(disk.read({}, 1, {1, "small"}));
+  REQUIRE(!disk.read({}, 2, {1, "large"}));
+  CHECK(inbox.wait(1)[0][0].result.records.at(0).value.size() == 300'000);
+}
+
 TEST_CASE("rocks: a destroyed disk receives no events, but its commits are written") {
   TempDir temp;
   {
