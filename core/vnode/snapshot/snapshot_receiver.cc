@@ -211,6 +211,7 @@ void SnapshotReceiver::scan_local_entries(SnapshotScanTask task, ReadResult* rea
       ReadRequest page = table_read(Table::kEntries);
       page.begin = task.from;
       page.limit_records = uint32_t(turn.env.knobs.vnode.fetch_scan_records);
+      page.limit_bytes = turn.env.knobs.vnode.max_body_bytes;
       return page;
     };
     // Takes `read_result` and clears it, or else issues the read. If that has to wait for the

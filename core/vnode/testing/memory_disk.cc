@@ -2,11 +2,17 @@
 
 #include "core/base/assert.h"
 #include "core/base/fields.h"
+#include "core/storage/record_keys.h"
 
 namespace vordb::sim {
 
 std::optional<ReadResult> MemoryDisk::read(ActorId actor, OpId op, const ReadRequest& request) {
   ++(request.is_point() ? point_reads : range_reads);
+  const bool reads_values =
+      request.family != kMetaFamily && request.begin.size() >= vnode::kTablePrefixBytes &&
+      request.begin[vnode::kTablePrefixBytes - 1] == char(vnode::Table::kEntries);
+  VORDB_ASSERT(!reads_values || request.limit_records == 1 || request.limit_bytes != UINT64_MAX,
+               "a scan of entries must limit its bytes");
   if (!async_reads) return read_or_fail(request);
   pending_reads_.push_back({actor, op, request});
   return std::nullopt;
