@@ -54,9 +54,11 @@ void Dispatcher::run_key_tasks(KeyTask& task, ReadResult* read_result) {
     std::optional<KeyTask> next = vnode.tasks.end(task);
     if (!next) return;
     // The next task may reuse the loaded entries, except after a garbage collection task, which
-    // does not keep them up to date.
+    // does not keep them up to date. Those of a comparison serve only further comparisons.
     const bool is_current = std::holds_alternative<MutateTask>(task.action) ||
-                            std::holds_alternative<MergeTask>(task.action);
+                            std::holds_alternative<MergeTask>(task.action) ||
+                            (std::holds_alternative<CompareTask>(task.action) &&
+                             std::holds_alternative<CompareTask>(next->action));
     KeyLoadState previous = std::move(task.load);
     task = *std::move(next);
     status = run_key_task(task, {.previous_load = is_current ? &previous : nullptr});
@@ -72,7 +74,7 @@ TaskStatus Dispatcher::run_key_task(KeyTask& task, TaskInput input) {
   if (std::holds_alternative<RecountTask>(task.action))
     return scrubber().recount(task, input.read_result);
   if (std::holds_alternative<CompareTask>(task.action)) {
-    const TaskStatus status = gate().comparer().make_copy(task, input.read_result);
+    const TaskStatus status = gate().comparer().make_copy(task, input);
     execute(gate().advance());
     return status;
   }

@@ -258,6 +258,29 @@ TEST_CASE("H12: slow disks do not multiply the copies of a comparison") {
   for (const auto& comparison : requests) CHECK(comparison.second == 2);  // one per other owner
 }
 
+TEST_CASE("H12: concurrent comparisons of an uncached value share a read, or expire") {
+  for (const uint64_t stall_ms : {0U, 20'000U}) {
+    Sites c("aaa");
+    c.create_database(/*quorum=*/2);
+    const std::string large(100'000, 'v');
+    const bool is_string = stall_ms == 0;
+    c.redis(0, (is_string ? "SET key " : "HSET key field ") + large);
+    c.run_for(3'000);
+    const size_t home = home_of(c, "key");
+    tamper(c, home, "nothing");
+    MemoryDisk& disk = c.disk((home + 1) % 3);
+    disk.async_reads = c.stalls_reads = true;
+    disk.point_reads = disk.range_reads = 0;
+    for (int i = 0; i < 50; ++i)
+      c.submit(0, Sites::redis_request(is_string ? "TTL key" : "HGET key " + std::to_string(i)));
+    c.run_for(stall_ms + 100);
+    c.stalls_reads = false;
+    c.run_for(100);
+    CAPTURE(stall_ms);
+    CHECK(disk.point_reads + disk.range_reads < 25);
+  }
+}
+
 TEST_CASE("D21: a scrub corrects the summary of a key that fills several pages") {
   Sites c("aaa");
   c.create_database();

@@ -39,6 +39,10 @@ uint64_t next_retry_us(uint64_t since_us, uint64_t now_us) {
   return now_us + std::max(kFirstComparisonRetryUs, now_us - since_us);
 }
 
+uint64_t comparison_timeout_us(const Turn& turn) {
+  return 1000 * std::max(turn.options.read_quorum_timeout_ms, turn.options.write_quorum_timeout_ms);
+}
+
 CompareTask& action_of(KeyTask& task) { return std::get<CompareTask>(task.action); }
 
 }  // namespace
@@ -99,7 +103,7 @@ uint64_t KeyComparer::begin_latched(KeyTask& task) {
       mutate.mutation.quorums.read);
   begin_round(comparison);
   KeyTask copy = comparison.task;
-  make_copy(copy, /*read_result=*/nullptr);
+  make_copy(copy, {});
   return state_.last_id_;
 }
 
@@ -254,8 +258,6 @@ std::optional<bool> KeyComparer::take_result(uint64_t id) {
 
 void KeyComparer::poll() {
   const uint64_t now_us = turn.env.clock.monotonic_us();
-  const uint64_t timeout_us =
-      1000 * std::max(turn.options.read_quorum_timeout_ms, turn.options.write_quorum_timeout_ms);
   for (auto next = state_.comparisons_.begin(); next != state_.comparisons_.end();) {
     const auto current = next++;
     Comparison& comparison = current->second;
@@ -263,7 +265,7 @@ void KeyComparer::poll() {
     // A copy that shares a latch must end before the task that holds it.
     if (!comparison.own && !comparison.has_passed && action_of(comparison.task).shares_latch)
       continue;
-    if (now_us > comparison.since_us + timeout_us) {
+    if (now_us > comparison.since_us + comparison_timeout_us(turn)) {
       state_.concluded_.push_back(current->first);
       state_.comparisons_.erase(current);
     } else if (!comparison.has_passed && comparison.own && now_us >= comparison.retry_us) {
@@ -279,7 +281,8 @@ void KeyComparer::receive(const pb::CompareRequest& request, NodeNumber from) {
                      .requester = from,
                      .members = {request.members().begin(), request.members().end()},
                      .limit = request.limit(),
-                     .hlc = Hlc{request.hlc()}};
+                     .hlc = Hlc{request.hlc()},
+                     .deadline_us = turn.env.clock.monotonic_us() + comparison_timeout_us(turn)};
   sort_unique(action.members);
   for (int i = 0; i + 1 < request.range_bounds_size(); i += 2) {
     SubkeyRange range{request.range_bounds(i), request.range_bounds(i + 1)};
@@ -290,7 +293,7 @@ void KeyComparer::receive(const pb::CompareRequest& request, NodeNumber from) {
   vnode.tasks.start(std::move(task));
 }
 
-void KeyComparer::plan_copy(KeyTask& task) {
+bool KeyComparer::plan_copy(KeyTask& task) {
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   // A copy and its source do not confirm each other (D25).
   const NodeNumber requester = action_of(task).requester;
@@ -298,25 +301,38 @@ void KeyComparer::plan_copy(KeyTask& task) {
   const bool can_vote = !is_copy && bucket && bucket->is_redis() && vnode.roles.is_serving() &&
                         vnode.status.is_activated && vnode.status.is_complete &&
                         !vnode.is_disputed(task.bucket, task.key);
-  const Selection selection{.members = action_of(task).members,
-                            .scan = MemberScan::kAllTypes,
+  const CompareTask& action = action_of(task);
+  // Without a scan, the named members can be reused by the next task.
+  const bool needs_scan = action.limit != 0 || action.members.empty();
+  const Selection selection{.members = action.members,
+                            .scan = needs_scan ? MemberScan::kAllTypes : MemberScan::kNone,
                             .begin = std::string(type_of(bucket).layout().header_end),
-                            .limit = action_of(task).limit,
+                            .limit = action.limit,
                             .skips_large_key = true};
   KeyLoader(*this).plan(task, can_vote ? types::LoadPlan{true, selection} : types::LoadPlan{});
   if (selection.limit != 0)
     task.load.entries.max_bytes =
         kMaxBytesPerMember * std::max(selection.limit, kMaxPrefetchedMembers);
+  return can_vote;
 }
 
 // No other task changes the key meanwhile, so the entries reflect exactly the clock at the end.
-TaskStatus KeyComparer::make_copy(KeyTask& task, ReadResult* read_result) {
+TaskStatus KeyComparer::make_copy(KeyTask& task, TaskInput input) {
   KeyLoader loader(*this);
-  if (!read_result) plan_copy(task);
-  if (loader.load(task, {read_result}) == LoadProgress::kWaiting) return TaskStatus::kWaiting;
+  if (const CompareTask& action = action_of(task); !input.read_result) {
+    // Useless copies would delay the writes that are queued behind them.
+    const bool is_awaited = action.requester != 0
+                                ? turn.env.clock.monotonic_us() <= action.deadline_us
+                                : action.shares_latch || find_pending(action.id);
+    if (!is_awaited) {
+      if (input.previous_load) task.load = std::move(*input.previous_load);  // for the next task
+      return TaskStatus::kFinished;
+    }
+    if (!plan_copy(task)) input.previous_load = nullptr;
+  }
+  if (loader.load(task, input) == LoadProgress::kWaiting) return TaskStatus::kWaiting;
   EntryLoad& load = task.load.entries;
-  if (load.is_too_large && std::exchange(action_of(task).limit, 0) != 0)
-    return make_copy(task, /*read_result=*/nullptr);
+  if (load.is_too_large && std::exchange(action_of(task).limit, 0) != 0) return make_copy(task, {});
   if (!action_of(task).ranges.empty() && load.extensions == 0 && load.has_header &&
       is_loaded(task)) {
     std::vector<types::Fetch> fetches;
@@ -371,11 +387,11 @@ std::optional<KeyComparer::Copy> KeyComparer::copy_of(const KeyTask& task) const
   const CompareTask& action = std::get<CompareTask>(task.action);
   const KeyState& state = task.load.state;
   // A scan skips expired members, and the owners' clocks differ.
-  Copy copy{
-      .clock = vnode.clock,
-      .has_all_members = load.page_end.empty() && (!state.find(crdt::kSummarySubkey) ||
-                                                   type.is_visible(state, vnode.time.last().ms())),
-      .member_count = type.count_members(state)};
+  Copy copy{.clock = vnode.clock,
+            .has_all_members = load.selection.scan != MemberScan::kNone && load.page_end.empty() &&
+                               (!state.find(crdt::kSummarySubkey) ||
+                                type.is_visible(state, vnode.time.last().ms())),
+            .member_count = type.count_members(state)};
   for (const SubkeyRange& range :
        action.shares_latch ? std::span(action.ranges) : std::span<const SubkeyRange>()) {
     for (const KeyEntry& e :

@@ -101,7 +101,7 @@ class KeyComparer : Component {
   void receive(const pb::CompareRequest& request, NodeNumber from);
   void receive(const pb::CompareResponse& response, NodeNumber from);
   // Runs a CompareTask.
-  TaskStatus make_copy(KeyTask& task, ReadResult* read_result);
+  TaskStatus make_copy(KeyTask& task, TaskInput input);
 
  private:
   using Comparison = ComparisonState::Comparison;
@@ -112,7 +112,8 @@ class KeyComparer : Component {
   uint64_t begin(const Request& request, const Plan& plan);
   Comparison& add(KeyTask&& task, uint8_t quorum);
   void begin_round(Comparison& comparison);
-  void plan_copy(KeyTask& task);
+  // Returns false if this owner must abstain.
+  bool plan_copy(KeyTask& task);
   void respond(const CompareTask& action, const std::optional<Copy>& copy);
   std::optional<Copy> copy_of(const KeyTask& task) const;
   Comparison* find_pending(uint64_t id);

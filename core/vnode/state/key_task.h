@@ -142,13 +142,14 @@ struct RecountTask {
 // Lists the live dots of a key for a comparison with other owners (home/key_comparer.h).
 struct CompareTask {
   uint64_t id = 0;
-  NodeNumber requester = 0;          // 0: this vnode
-  std::vector<std::string> members;  // subkeys, sorted and unique
-  uint32_t limit = 0;                // all members are listed if the key has at most this many
-  Hlc hlc;                           // entries that may be collected by this time are omitted
-  std::vector<SubkeyRange> ranges;   // further entries to list
-  bool shares_latch = false;         // with a mutation that waits for the comparison
-  VORDB_FIELDS(CompareTask, id, requester, members, limit, hlc, ranges, shares_latch)
+  NodeNumber requester = 0;           // 0: this vnode
+  std::vector<std::string> members;   // subkeys, sorted and unique
+  uint32_t limit = 0;                 // all members are listed if the key has at most this many
+  Hlc hlc;                            // entries that may be collected by this time are omitted
+  std::vector<SubkeyRange> ranges;    // further entries to list
+  bool shares_latch = false;          // with a mutation that waits for the comparison
+  uint64_t deadline_us = UINT64_MAX;  // monotonic; the requester has given up by then
+  VORDB_FIELDS(CompareTask, id, requester, members, limit, hlc, ranges, shares_latch, deadline_us)
 };
 
 // Tasks on the same key are serialized.
