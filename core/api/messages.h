@@ -213,9 +213,10 @@ struct KeyListReply {
   uint32_t skipped_keys = 0;  // the deleted and expired keys that were scanned
   // The owners in other sites whose writes of more than a few seconds ago the vnode may lack.
   std::vector<NodeNumber> unsynced_owners = {};
-  uint64_t clock_hash = 0;  // of the mutations that the vnode had durably merged before the scan
+  uint64_t clock_hash = 0;     // of the mutations that the vnode had durably merged before the scan
+  uint64_t scanned_bytes = 0;  // the size of the records that were read
   VORDB_FIELDS(KeyListReply, op, error, keys, more, node, stopped_after, skipped_keys,
-               unsynced_owners, clock_hash)
+               unsynced_owners, clock_hash, scanned_bytes)
 };
 
 // Coordinator -> vnode: send entries of one key and their causal dependencies (D3) to `targets`.

@@ -36,12 +36,24 @@ void add_keys(ListingPart& part, KeyListReply&& reply) {
   }
   if (part.keys.size() > part.limit) part.keys.resize(part.limit);
   part.skipped_keys = std::max(part.skipped_keys, reply.skipped_keys);
+  part.scanned_bytes = std::max(part.scanned_bytes, reply.scanned_bytes);
   if (!reply.stopped_after.empty() &&
       (part.stopped_after.empty() || precedes_in_storage(reply.stopped_after, part.stopped_after)))
     part.stopped_after = std::move(reply.stopped_after);
   while (!part.stopped_after.empty() && !part.keys.empty() &&
          precedes_in_storage(part.stopped_after, part.keys.back()))
     part.keys.pop_back();
+}
+
+// The work of the parts beyond the end of a page is wasted. A listing therefore starts with one
+// part, and has no more in flight than its byte limit allows, judging by the last one. With
+// `all_replicas`, it grows more slowly, because a part may return a whole page per owner.
+void adjust_parallelism(ListingState& listing, uint64_t part_bytes, const VnodeKnobs& limits) {
+  const uint64_t grown = listing.wants_all_replicas ? listing.max_parts + 1 : 4 * listing.max_parts;
+  const uint64_t left =
+      limits.max_scanned_bytes() - std::min(limits.max_scanned_bytes(), listing.scanned_bytes);
+  listing.max_parts =
+      uint32_t(std::clamp<uint64_t>(left / std::max<uint64_t>(part_bytes, 1), 1, grown));
 }
 
 // A listing reads only the replicas of this site (data center). Members of other sites count as
@@ -104,9 +116,7 @@ void KeyLister::request_next_parts(OpId op, std::string after) {
   for (;;) {
     RequestState& pending = state_of(op);
     ListingState& listing = *pending.listing;
-    // With `all_replicas`, a part may return a whole page per owner, so `max_parts` starts at 1.
-    if (listing.wants_all_replicas && listing.parts.size() >= listing.max_parts) return;
-    if (listing.parts.size() >= parallelism ||
+    if (listing.parts.size() >= std::min<size_t>(parallelism, listing.max_parts) ||
         listing.next_partition >= turn.configuration.ring_size)
       return;
     ListingPart part;
@@ -231,9 +241,6 @@ bool KeyLister::try_complete_part(OpId op) {
     missing.push_back(node);
   }
   listing.missing_nodes.insert(listing.missing_nodes.end(), missing.begin(), missing.end());
-  // Each completed part allows one more concurrent part. The first parts fill the page of a large
-  // bucket, while a sparse bucket soon reaches full parallelism.
-  ++listing.max_parts;
   part.is_done = true;
   collect_parts(part.listing);
   return true;
@@ -268,6 +275,7 @@ void KeyLister::handle_list_reply(KeyListReply reply) {
   part.keys = std::move(reply.keys);
   part.stopped_after = std::move(reply.stopped_after);
   part.skipped_keys = reply.skipped_keys;
+  part.scanned_bytes = reply.scanned_bytes;
   collect_parts(listing);
 }
 
@@ -284,7 +292,9 @@ void KeyLister::collect_parts(OpId op) {
       listing.keys.push_back(std::move(key));
     }
     listing.skipped_keys += child.part->skipped_keys;
+    listing.scanned_bytes += child.part->scanned_bytes;
     const VnodeKnobs& limits = turn.env.knobs.vnode;
+    adjust_parallelism(listing, child.part->scanned_bytes, limits);
     const uint32_t partition = child.placement.partition;
     ClientReply page;
     if (listing.keys.size() == listing.limit) {
@@ -293,7 +303,8 @@ void KeyLister::collect_parts(OpId op) {
       page.next = make_key_cursor(partition, child.part->stopped_after);
     } else if (partition + 1 < turn.configuration.ring_size &&
                (listing.skipped_keys >= limits.max_skipped_keys() ||
-                listing.key_bytes >= limits.max_listed_bytes())) {
+                listing.key_bytes >= limits.max_listed_bytes() ||
+                listing.scanned_bytes >= limits.max_scanned_bytes())) {
       page.next = make_key_cursor(partition + 1, {});
     } else {
       continue;

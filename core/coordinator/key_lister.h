@@ -7,7 +7,7 @@
 // request's option `all_replicas`, which backups use, a part reads from all reachable owners.
 //
 // The work per page is bounded, so a page that is not the last one may be short or even empty.
-// Owners report how many deleted and expired keys they scanned (`skipped_keys`) and,
+// Owners report how much they have scanned (`skipped_keys` and `scanned_bytes`) and,
 // if they reached their work limit, the last key that they scanned (`stopped_after`).
 #pragma once
 

@@ -66,10 +66,11 @@ struct VnodeKnobs {
   // The memory limit of UnstrippedEntries, a vnode's index of causal contexts that await compaction
   // (stripping). It fits about max_strips entries.
   uint64_t max_unstripped_bytes() const { return max_strips * 512; }
-  // A page of a key listing ends early once it has skipped this many deleted or expired keys, or
-  // once its keys have this size.
+  // A page of a key listing ends early once it has skipped this many deleted or expired keys, once
+  // its keys have this size, or once it has read this much, including values.
   uint64_t max_skipped_keys() const { return list_page_records * 16; }
   uint64_t max_listed_bytes() const { return list_page_records << 14; }
+  uint64_t max_scanned_bytes() const { return list_page_records << 16; }
   // How long Redis commands wait for a home that lacks writes after a failure, before they fall
   // back (H2).
   uint64_t home_wait_us = 200'000;

@@ -203,6 +203,7 @@ void encode_body(const KeyListReply& from, pb::PeerMessage* out) {
   to->set_more(from.more);
   to->set_stopped_after(from.stopped_after);
   to->set_skipped_keys(from.skipped_keys);
+  to->set_scanned_bytes(from.scanned_bytes);
   to->set_clock_hash(from.clock_hash);
   to->mutable_unsynced_owners()->Add(from.unsynced_owners.begin(), from.unsynced_owners.end());
 }
@@ -394,6 +395,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyListReply* to) {
   to->more = from.more();
   to->stopped_after = from.stopped_after();
   to->skipped_keys = from.skipped_keys();
+  to->scanned_bytes = from.scanned_bytes();
   to->clock_hash = from.clock_hash();
   to->unsynced_owners.assign(from.unsynced_owners().begin(), from.unsynced_owners().end());
   return absl::OkStatus();

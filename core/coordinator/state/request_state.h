@@ -195,20 +195,21 @@ struct ListingState {
   std::vector<std::string> keys;  // the keys collected for the reply
   uint64_t key_bytes = 0;         // their total size
   uint64_t skipped_keys = 0;      // the deleted and expired keys that the owners have scanned
-  // Whether each partition is listed on all reachable owners instead of one. The four fields that
+  uint64_t scanned_bytes = 0;     // the size of the records that they have read
+  uint32_t max_parts = 1;         // the number of partitions that may be queried concurrently
+  // Whether each partition is listed on all reachable owners instead of one. The three fields that
   // follow apply only in this case.
   bool wants_all_replicas = false;
   bool replicas_agree = true;  // whether each partition's owners have reported equal clocks
   uint8_t min_responses = 1;   // the number of owners that must respond for each partition
   std::vector<NodeNumber> missing_nodes;  // unreachable owners, which are not waited for again
-  uint32_t max_parts = 1;   // the number of partitions that may be queried concurrently
-  bool needs_home = false;  // whether each partition is listed on its home (H1)
+  bool needs_home = false;                // whether each partition is listed on its home (H1)
   // The quorums that the owner that lists a partition obtains itself before it replies. They are 0
   // (none) with `wants_all_replicas`, and for buckets other than Redis databases.
   OwnerQuorums quorums;
   VORDB_FIELDS(ListingState, bucket, replication_n, limit, parts, next_partition, keys, key_bytes,
-               skipped_keys, wants_all_replicas, replicas_agree, min_responses, missing_nodes,
-               max_parts, needs_home, quorums)
+               skipped_keys, scanned_bytes, max_parts, wants_all_replicas, replicas_agree,
+               min_responses, missing_nodes, needs_home, quorums)
 };
 
 // The state of the query for one partition of a key listing.
@@ -223,13 +224,15 @@ struct ListingPart {
   std::vector<std::string> keys;
   std::string stopped_after;  // as in KeyListReply
   uint32_t skipped_keys = 0;
+  uint64_t scanned_bytes = 0;
   // The remaining fields are used only with ListingState::wants_all_replicas.
   std::vector<NodeNumber> responders;
   std::vector<NodeNumber> failed_nodes;
   uint8_t attempts = 0;     // the number of times that the query was sent
   uint64_t clock_hash = 0;  // the hash of the vnode clock in the latest response
   VORDB_FIELDS(ListingPart, listing, after, limit, tried_owners, home, retry_us, is_done, keys,
-               stopped_after, skipped_keys, responders, failed_nodes, attempts, clock_hash)
+               stopped_after, skipped_keys, scanned_bytes, responders, failed_nodes, attempts,
+               clock_hash)
 };
 
 // Divides the time of a request between the replicas whose responses it has waited for.

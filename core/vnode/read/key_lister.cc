@@ -18,10 +18,16 @@ constexpr uint32_t kSkippedKeysBeforeSweep = 256;
 // A sweep slows listings down, so it waits until they have ended.
 constexpr uint8_t kTicksBeforeSweep = 3;
 
-// Bounds the work for one page, even if the bucket consists mostly of deleted or expired keys.
+std::pair<uint64_t, OpId> id_of(const KeyList& list) {
+  return {uint64_t{list.from} << 16 | list.shard, list.op};
+}
+
+// Bounds the work for one page, even if the bucket has large values, or mostly deleted or expired
+// keys.
 bool has_reached_work_limit(const ListTask& task, const VnodeKnobs& knobs) {
   return task.scanned_keys - task.keys.size() >= knobs.max_skipped_keys() ||
-         task.scanned_key_bytes >= knobs.max_listed_bytes();
+         task.scanned_key_bytes >= knobs.max_listed_bytes() ||
+         task.scanned_bytes >= knobs.max_scanned_bytes();
 }
 
 }  // namespace
@@ -46,6 +52,8 @@ void KeyLister::begin(KeyList list) {
     const BucketId bucket = list.bucket;
     return gate_.await_cover(bucket, quorums, std::move(list));
   }
+  // The scan that is in progress also answers a retry.
+  if (!state_.listing_ids_.insert(id_of(list)).second) return;
   home_.record_execution(list.home_role, list.bucket, /*key_hash=*/0);
   // Expiry is evaluated at the vnode's time, which is at least the coordinator's.
   vnode.time.observe_read(list.now_ms, turn.env.clock.now());
@@ -76,7 +84,8 @@ ReadRequest next_page(const Component& component, const ListTask& task) {
   Turn& turn = component.turn;
   ReadRequest page = component.range_read(Table::kEntries, task.from, bucket_end(task.list.bucket));
   page.limit_records = uint32_t(turn.env.knobs.vnode.list_page_records);
-  page.limit_bytes = turn.options.max_reply_bytes;
+  // The rest of a read is wasted once the page is full, or if it has members of a listed key.
+  page.limit_bytes = turn.env.knobs.vnode.max_scanned_bytes() / 16;
   if (turn.env.buggify(VnodeFaultPoint::kSingleRecordListPage)) page.limit_records = 1;
   return page;
 }
@@ -131,6 +140,8 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
       list_entry(task, type, name, std::move(entry));
       if (task.keys.size() >= task.list.limit) break;
     }
+    for (const Record& record : result->records)
+      task.scanned_bytes += record.key.size() + record.value.size();
     if (!status.ok()) {
       reply.error = read_error();
       break;
@@ -139,12 +150,14 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
     reply.more = task.keys.size() >= task.list.limit || !reply.stopped_after.empty();
     if (reply.more || !result->more) break;
   }
+  state_.listing_ids_.erase(id_of(task.list));
   if (task.scanned_keys - task.keys.size() >= kSkippedKeysBeforeSweep)
     state_.ticks_until_sweep_ = kTicksBeforeSweep;
   evict_uncommitted_keys(vnode, task.list.bucket, turn);
   reply.skipped_keys = task.scanned_keys - uint32_t(task.keys.size());
   reply.keys = std::move(task.keys);
   reply.clock_hash = task.clock_hash;
+  reply.scanned_bytes = task.scanned_bytes;
   const KeyList& list = task.list;
   const uint8_t write_quorum = reply.error ? 0 : list.quorums.write;
   const uint64_t expiry_ms = reply.skipped_keys != 0 ? list.now_ms : 0;

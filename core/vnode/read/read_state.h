@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -54,10 +55,11 @@ struct ListTask {
   std::string last_key;       // the key of the latest record
   uint32_t scanned_keys = 0;  // including deleted and expired ones
   uint64_t scanned_key_bytes = 0;
-  KeyState header;          // the header entries of `last_key` read so far
-  uint64_t clock_hash = 0;  // see KeyListReply
+  uint64_t scanned_bytes = 0;  // see KeyListReply
+  KeyState header;             // the header entries of `last_key` read so far
+  uint64_t clock_hash = 0;     // see KeyListReply
   VORDB_FIELDS(ListTask, list, from, keys, needs_durable_hlc, last_key, scanned_keys,
-               scanned_key_bytes, header, clock_hash)
+               scanned_key_bytes, scanned_bytes, header, clock_hash)
 };
 
 // Like ParkedTasks, but also finds a read of a whole key, so that further reads can share it.
@@ -93,8 +95,9 @@ class ReadState {
   friend class Reader;
   ParkedReads reads_;
   ParkedTasks<ListTask> listings_;
-  uint8_t ticks_until_sweep_ = 0;  // 0: no listing has requested a sweep
-  VORDB_FIELDS(ReadState, reads_, listings_, ticks_until_sweep_)
+  std::set<std::pair<uint64_t, OpId>> listing_ids_;  // of those tasks, with their coordinators
+  uint8_t ticks_until_sweep_ = 0;                    // 0: no listing has requested a sweep
+  VORDB_FIELDS(ReadState, reads_, listings_, listing_ids_, ticks_until_sweep_)
 };
 
 }  // namespace vordb::vnode
