@@ -42,7 +42,7 @@ TEST_CASE("listing: a retry does not start a second scan on a slow disk") {
     size_t reads = 0;
     for (size_t node = 0; node < c.nodes(); ++node) {
       for (const ReadRequest& read : c.disk(node).pending_reads())
-        reads += read.limit_records == VnodeKnobs().list_page_records;
+        reads += !read.is_background && read.limit_records == VnodeKnobs().list_page_records;
     }
     return reads;
   };
@@ -50,7 +50,7 @@ TEST_CASE("listing: a retry does not start a second scan on a slow disk") {
   c.stalls_reads = true;
   const ClientId client = c.submit(0, make_request(Operation::kListKeys, "", "__default_lww__"));
   const size_t first = reads_after(100);
-  REQUIRE(first > 0);
+  REQUIRE(first == 1);
   CHECK(reads_after(2'500) <= 3 * first);  // each owner is tried
   c.stalls_reads = false;
   c.run_for(100);
