@@ -50,6 +50,10 @@ struct NodeOptions {
   static uint64_t hlc_tolerance_ms(uint64_t drift_ms) { return 2 * drift_ms + 1000; }
   // The interval between two heartbeats to each other member.
   uint64_t heartbeat_us() const { return ring_gossip_interval_ms * 1000 / 5; }
+  // No read or write waits for a quorum for longer than this.
+  uint64_t max_quorum_timeout_us() const {
+    return 1000 * std::max(read_quorum_timeout_ms, write_quorum_timeout_ms);
+  }
   // A node that has not run for this long may have been suspected.
   uint64_t pause_us() const { return 3 * std::max(heartbeat_us(), kTickMs * 1000); }
   VORDB_FIELDS(NodeOptions, node_id, address, site, zone, features, seed_nodes, initial_members,

@@ -55,6 +55,12 @@ struct ReadResult {
   absl::Status status;
   std::vector<Record> records;
   bool more = false;  // a limit was reached before the end of the range
+  // The total size of the keys and values.
+  uint64_t bytes() const {
+    uint64_t total = 0;
+    for (const Record& record : records) total += record.key.size() + record.value.size();
+    return total;
+  }
   VORDB_FIELDS(ReadResult, status, records, more)
 };
 

@@ -82,10 +82,7 @@ void ShardThread::post_disk_events(std::vector<DiskEvent> events, ReadPool& read
   // Admission control bounds the number of smaller results.
   constexpr size_t kMinHeldBytes = 16 << 10;
   size_t bytes = 0;
-  for (const DiskEvent& event : events) {
-    for (const Record& record : event.result.records)
-      bytes += record.key.size() + record.value.size();
-  }
+  for (const DiskEvent& event : events) bytes += event.result.bytes();
   std::shared_ptr<void> hold = bytes >= kMinHeldBytes ? read_pool.hold(bytes) : nullptr;
   boost::asio::post(loop_.context,
                     [this, events = std::move(events), hold = std::move(hold)]() mutable {

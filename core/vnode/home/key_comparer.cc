@@ -39,10 +39,6 @@ uint64_t next_retry_us(uint64_t since_us, uint64_t now_us) {
   return now_us + std::max(kFirstComparisonRetryUs, now_us - since_us);
 }
 
-uint64_t comparison_timeout_us(const Turn& turn) {
-  return 1000 * std::max(turn.options.read_quorum_timeout_ms, turn.options.write_quorum_timeout_ms);
-}
-
 CompareTask& action_of(KeyTask& task) { return std::get<CompareTask>(task.action); }
 
 }  // namespace
@@ -265,7 +261,7 @@ void KeyComparer::poll() {
     // A copy that shares a latch must end before the task that holds it.
     if (!comparison.own && !comparison.has_passed && action_of(comparison.task).shares_latch)
       continue;
-    if (now_us > comparison.since_us + comparison_timeout_us(turn)) {
+    if (now_us > comparison.since_us + turn.options.max_quorum_timeout_us()) {
       state_.concluded_.push_back(current->first);
       state_.comparisons_.erase(current);
     } else if (!comparison.has_passed && comparison.own && now_us >= comparison.retry_us) {
@@ -277,12 +273,13 @@ void KeyComparer::poll() {
 // ---- copies
 
 void KeyComparer::receive(const pb::CompareRequest& request, NodeNumber from) {
-  CompareTask action{.id = request.id(),
-                     .requester = from,
-                     .members = {request.members().begin(), request.members().end()},
-                     .limit = request.limit(),
-                     .hlc = Hlc{request.hlc()},
-                     .deadline_us = turn.env.clock.monotonic_us() + comparison_timeout_us(turn)};
+  CompareTask action{
+      .id = request.id(),
+      .requester = from,
+      .members = {request.members().begin(), request.members().end()},
+      .limit = request.limit(),
+      .hlc = Hlc{request.hlc()},
+      .deadline_us = turn.env.clock.monotonic_us() + turn.options.max_quorum_timeout_us()};
   sort_unique(action.members);
   for (int i = 0; i + 1 < request.range_bounds_size(); i += 2) {
     SubkeyRange range{request.range_bounds(i), request.range_bounds(i + 1)};

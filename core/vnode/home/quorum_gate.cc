@@ -346,8 +346,7 @@ void QuorumGate::flush() {
 
 std::vector<GatedRequest> QuorumGate::poll(std::vector<NodeNumber>& sources) {
   const uint64_t now_us = turn.env.clock.monotonic_us();
-  const uint64_t timeout_us =
-      1000 * std::max(turn.options.read_quorum_timeout_ms, turn.options.write_quorum_timeout_ms);
+  const uint64_t timeout_us = turn.options.max_quorum_timeout_us();
   std::vector<GatedRequest> expired;
   take_fronts(state_.replies_,
               [&](const Wait& wait, Envelope&) { return wait.since_us + timeout_us < now_us; });

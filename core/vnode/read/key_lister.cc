@@ -140,8 +140,7 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
       list_entry(task, type, name, std::move(entry));
       if (task.keys.size() >= task.list.limit) break;
     }
-    for (const Record& record : result->records)
-      task.scanned_bytes += record.key.size() + record.value.size();
+    task.scanned_bytes += result->bytes();
     if (!status.ok()) {
       reply.error = read_error();
       break;

@@ -223,8 +223,7 @@ void Scrubber::read_range(ScrubTask task, ReadResult* read_result) {
   absl::Status status = result->status;
   const NodeNumber source = vnode.status.copied_from;
   RangeCopy copy{.hlc = vnode.time.last(), .origin = source != 0 ? source : vnode.self.node};
-  uint64_t bytes = 0;
-  for (const Record& record : result->records) bytes += record.key.size() + record.value.size();
+  const uint64_t bytes = result->bytes();
   std::vector<std::span<const Record>> keys = split_by_key(result->records);
   if (result->more && keys.size() > 1) {  // only a key that fills a page is split between ranges
     task.end = key_prefix(keys.back()[0]);
