@@ -423,4 +423,35 @@ TEST_CASE("D25: a copy does not confirm its source's loss of a record") {
   }
 }
 
+TEST_CASE("D25: a copy also abstains if a preceding merge has loaded the key") {
+  Sites c("aa");
+  c.create_database(/*quorum=*/2);
+  constexpr int kHashes = 8;
+  std::string fields = " lost 100";  // too many for a comparison of the whole key
+  for (int i = 0; i < 200; ++i) fields += " f" + std::to_string(i) + " 1";
+  for (int i = 0; i < kHashes; ++i) c.redis(0, "HSET key" + std::to_string(i) + fields);
+  c.run_for(3'000);
+  tamper(c, 0, "lost");
+  c.link_filter = [](size_t from, size_t, const pb::PeerMessage& m) {
+    return (from == 1 && carries_data(m)) || m.has_scrub_request();
+  };
+  c.add('a');
+  c.run_for(20'000);
+  REQUIRE(entries_of(c, 2, "lost").empty());
+  c.link_filter = [](size_t, size_t, const pb::PeerMessage& m) { return m.has_scrub_request(); };
+  std::string key;
+  for (int i = 0; i < kHashes && key.empty(); ++i) {
+    if (home_of(c, "key" + std::to_string(i)) == 0) key = "key" + std::to_string(i);
+  }
+  REQUIRE(!key.empty());
+  c.disk(2).async_reads = c.stalls_reads = true;
+  REQUIRE(c.redis(0, "HINCRBY " + key + " f0 1") == ":2\r\n");
+  const ClientId client = c.submit(0, Sites::redis_request("HINCRBY " + key + " lost 1"));
+  c.settle();
+  c.stalls_reads = false;
+  c.run_for(5'000);
+  REQUIRE(c.reply(client));
+  CHECK(c.reply(client)->value != ":1\r\n");
+}
+
 }  // namespace vordb::sim::lost_data_test
