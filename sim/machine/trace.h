@@ -42,6 +42,8 @@ struct EventSource {
 // Values of EventSource::name for a node that starts or stops. Other node events have no name.
 inline constexpr const char* kNodeStart = "starts";
 inline constexpr const char* kNodeStop = "stops";
+// The name of the kRun source that reports a fault point that has fired during the current event.
+inline constexpr const char* kFaultPointNote = "fault point";
 
 // The outcome of sending a peer message.
 enum class DeliveryResult : uint8_t {

@@ -114,6 +114,10 @@ class Summarizer {
       case EventSource::Kind::kRun:
         if (note.source.name == std::string_view("phase") && note.text != "load")
           add(event.time_us, note.text == "settle" ? "settle: all faults end" : note.text);
+        // A run that has not been shrunk can have thousands.
+        if (note.source.name == std::string_view(kFaultPointNote))
+          add(event.time_us, absl::StrCat(timeline_.name_of(event.lane), ": ", text)).important =
+              false;
         return;
       case EventSource::Kind::kProperty:
         return;

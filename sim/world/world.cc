@@ -492,6 +492,9 @@ bool World::should_fire(FaultPoint fault_point) {
   if (fault_point == CoordinatorFaultPoint::kAvoidLocalReplica) preferred_remote_us_ = now_us_;
   // The read of a set then reserves the size of the largest possible response.
   has_forced_reservation_ |= fault_point == CoordinatorFaultPoint::kForceByteReservation;
+  if (trace_.has_observers())
+    trace_.comment(now_us_, {EventSource::Kind::kRun, 0, kFaultPointNote},
+                   fault_point_name(index_of(fault_point)));
   return true;
 }
 

@@ -1,6 +1,7 @@
 // End-to-end tests of `vordb-sim shrink`.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
@@ -69,6 +70,8 @@ TEST_CASE("shrink: produces a much smaller recording with the same violation" *
   const auto timeline = json["timeline"].get<std::vector<std::string>>();
   REQUIRE(timeline.size() == json["timeline_lines"]);
   CHECK(timeline.back().find("VIOLATED response_within_deadline") != std::string::npos);
+  CHECK(std::ranges::any_of(
+      timeline, [](const std::string& line) { return line.find("fault ") != std::string::npos; }));
 
   const Json replayed = json_of(run_command(kSim + "replay " + small + " --json"), 1);
   CHECK(replayed["replay_is_same"] == true);
