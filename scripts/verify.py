@@ -35,7 +35,7 @@ class Verification:
     def __init__(self, options):
         self.options, self.deadline = options, time.monotonic() + 60 * options.minutes
         self.commit = run("git", "rev-parse", "HEAD").stdout[:8]
-        self.first_seed = int(self.commit, 16)
+        self.first_seed = int(self.commit, 16) if options.first_seed is None else options.first_seed
         self.directory = ROOT / "build/verify" / self.commit
         self.directory.mkdir(parents=True, exist_ok=True)
         self.failures = []
@@ -182,6 +182,7 @@ def main():
     option("--states", type=int, default=10_000, help="limit each model search")
     option("--cases", type=int, default=5000, help="test each property with this many inputs")
     option("--seeds", type=int, default=1000, help="run this many drawn scenarios")
+    option("--first-seed", type=int, help="repeat the seeds of an earlier run, instead of deriving them from the commit")
     option("--scenario-seeds", type=int, default=10, help="run each scenario file with this many seeds")
     option("--mutant-seconds", type=int, default=120, help="limit each search for a seed that kills a mutant")
     options = parser.parse_args()
