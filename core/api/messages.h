@@ -178,9 +178,10 @@ struct KeyReadReply {
   std::vector<NodeNumber> missing_owners = {};  // with OwnerQuorums::wants_all
 
   bool is_unverified = false;  // `state` is from an unverified copy of another owner (D25)
+  uint64_t loaded_bytes = 0;   // of the members read from disk, which max_bytes limits too
   VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base,
                has_version_changed, is_stale, required_bytes, result, next, missing_owners,
-               is_unverified)
+               is_unverified, loaded_bytes)
 };
 
 // Coordinator -> vnode: list one page of a bucket's keys in this partition, in storage order.

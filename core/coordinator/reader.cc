@@ -342,8 +342,11 @@ void Reader::handle_read_reply(KeyReadReply&& reply) {
       outvoted != 0 && (pending->quorum->sets.bit(node_or_self(reply.node, turn)) & outvoted) != 0)
     reply.error = replicas_differ();
   if (reply.state || !reply.result.empty() || reply.required_bytes != 0) {
+    // A small result, such as a count, may need a large load, which too small a reservation wastes.
     const uint64_t bytes =
-        reply.state ? reply.state->bytes() : reply.result.size() + reply.required_bytes;
+        reply.state
+            ? reply.state->bytes()
+            : std::max<uint64_t>({reply.result.size(), reply.required_bytes, reply.loaded_bytes});
     shared.transfers.response_sizes().record(pending->quorum->read, bytes,
                                              max_unreserved_bytes(turn));
   }

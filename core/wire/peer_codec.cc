@@ -177,6 +177,7 @@ void encode_body(const KeyReadReply& from, pb::PeerMessage* out) {
   to->set_next(from.next);
   to->mutable_missing_owners()->Add(from.missing_owners.begin(), from.missing_owners.end());
   to->set_required_bytes(from.required_bytes);
+  to->set_loaded_bytes(from.loaded_bytes);
   to->set_more(from.more);
   to->set_context(from.context);
   to->set_now_ms(from.now_ms);
@@ -368,6 +369,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyReadReply* to) {
   to->next = from.next();
   to->missing_owners.assign(from.missing_owners().begin(), from.missing_owners().end());
   to->required_bytes = from.required_bytes();
+  to->loaded_bytes = from.loaded_bytes();
   to->has_version_changed = from.moved();
   return decode_entries(from, &to->state);
 }

@@ -18,10 +18,6 @@ constexpr uint32_t kSkippedKeysBeforeSweep = 256;
 // A sweep slows listings down, so it waits until they have ended.
 constexpr uint8_t kTicksBeforeSweep = 3;
 
-std::pair<uint64_t, OpId> id_of(const KeyList& list) {
-  return {uint64_t{list.from} << 16 | list.shard, list.op};
-}
-
 // Bounds the work for one page, even if the bucket has large values, or mostly deleted or expired
 // keys.
 bool has_reached_work_limit(const ListTask& task, const VnodeKnobs& knobs) {

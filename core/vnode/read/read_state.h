@@ -62,18 +62,27 @@ struct ListTask {
                scanned_key_bytes, scanned_bytes, header, clock_hash)
 };
 
+// Identifies a KeyRead or KeyList by its coordinator and operation. A retry has the same ID.
+using RequestId = std::pair<uint64_t, OpId>;
+RequestId id_of(const auto& request) {
+  return {uint64_t{request.from} << 16 | request.shard, request.op};
+}
+
 // Like ParkedTasks, but also finds a read of a whole key, so that further reads can share it.
 class ParkedReads {
  public:
   void park(OpId op, ReadTask&& task) {
     if (task.read.is_whole_key()) whole_key_reads_[task.read.key_hash] = op;
+    ids_.insert(id_of(task.read));
     tasks_.park(op, std::move(task));
   }
   ReadTask unpark(OpId op) {
     ReadTask task = tasks_.unpark(op);
     whole_key_reads_.erase(task.read.key_hash);
+    ids_.erase(id_of(task.read));
     return task;
   }
+  bool contains(const KeyRead& read) const { return ids_.contains(id_of(read)); }
   // Returns a parked task that reads all entries of the key of `read`, or null.
   ReadTask* find_whole_key_read(const KeyRead& read) {
     const auto it = whole_key_reads_.find(read.key_hash);
@@ -87,7 +96,8 @@ class ParkedReads {
  private:
   ParkedTasks<ReadTask> tasks_;
   absl::btree_map<uint64_t, OpId> whole_key_reads_;  // by key hash
-  VORDB_FIELDS(ParkedReads, tasks_, whole_key_reads_)
+  std::set<RequestId> ids_;
+  VORDB_FIELDS(ParkedReads, tasks_, whole_key_reads_, ids_)
 };
 
 class ReadState {
@@ -95,8 +105,8 @@ class ReadState {
   friend class Reader;
   ParkedReads reads_;
   ParkedTasks<ListTask> listings_;
-  std::set<std::pair<uint64_t, OpId>> listing_ids_;  // of those tasks, with their coordinators
-  uint8_t ticks_until_sweep_ = 0;                    // 0: no listing has requested a sweep
+  std::set<RequestId> listing_ids_;
+  uint8_t ticks_until_sweep_ = 0;  // 0: no listing has requested a sweep
   VORDB_FIELDS(ReadState, reads_, listings_, listing_ids_, ticks_until_sweep_)
 };
 

@@ -48,8 +48,9 @@ bool has_uncommitted_renewal(const SharedState& vnode, BucketId bucket, std::str
 void Reader::read(ReadTask&& task, Input input) {
   KeyRead& request = task.read;
   if (!input.read_result) {
-    // 1. Admit the read. With a read quorum, it is admitted again once that is covered.
-    if (!try_admit(request, input.may_wait)) return;
+    // 1. Admit the read. With a read quorum, it is admitted again once that is covered. A read that
+    // is in progress also answers its retries, which would otherwise multiply the load.
+    if (!try_admit(request, input.may_wait) || state_.reads_.contains(request)) return;
     // 2. Use the cache, or join a read of the same key that is in progress.
     plan(task);
     if (!try_register_interest(task)) return;
@@ -294,6 +295,7 @@ void Reader::send_reply(ReadTask& task, const std::shared_ptr<const KeyState>& s
         type_for(read).is_visible(*state, reply.now_ms))
       vnode.observers.wake(read.key_hash, task.interest.queue, /*count=*/1, turn.outbox);
     reply.result = std::move(result->value);
+    reply.loaded_bytes = load.bytes;
     reply.next = result->next.value_or("");
     reply.missing_owners = std::move(read.missing_owners);
   }

@@ -1,13 +1,15 @@
-// The work of a key listing, which has to read the values between the keys.
+// The work of expensive reads, and of key listings, which have to read the values between the keys.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "core/env/vnode_knobs.h"
 #include "sim/histories/sites_harness_test.h"
 
-namespace vordb::sim::listing_test {
+namespace vordb::sim::read_cost_test {
 
 using namespace sites_harness;  // NOLINT(google-build-using-namespace)
 
@@ -58,4 +60,45 @@ TEST_CASE("listing: a retry does not start a second scan on a slow disk") {
   CHECK(c.reply(client)->kind == ClientReply::Kind::kKeys);
 }
 
-}  // namespace vordb::sim::listing_test
+TEST_CASE("reads: a retry does not read the key again on a slow disk") {
+  Sites c("aaa");
+  c.create_database();
+  c.redis(0, "ZADD key 1 " + std::string(100'000, 'm'));  // too large for the cache
+  c.run_for(3'000);
+  for (size_t node = 0; node < c.nodes(); ++node) c.disk(node).async_reads = true;
+  c.stalls_reads = true;
+  const ClientId client = c.submit(0, Sites::redis_request("ZCOUNT key 0 2"));
+  c.run_for(1'000);
+  size_t reads = 0;
+  for (size_t node = 0; node < c.nodes(); ++node)
+    reads += size_t(
+        std::ranges::count(c.disk(node).pending_reads(), false, &ReadRequest::is_background));
+  CHECK(reads == 1);
+  c.stalls_reads = false;
+  c.run_for(100);
+  REQUIRE(c.reply(client));
+  CHECK(c.reply(client)->value == ":1\r\n");
+}
+
+TEST_CASE("reads: a small result of a large load is not first tried with too few bytes") {
+  Sites c("aaa");
+  c.create_database();
+  for (int i = 0; i < 8; ++i)
+    c.redis(0, "ZADD key 1 " + std::to_string(i) + std::string(60'000, 'm'));
+  c.run_for(3'000);
+  for (size_t node = 0; node < c.nodes(); ++node)
+    REQUIRE(c.redis(node, "ZCOUNT key 0 2") == ":8\r\n");
+  int abandoned = 0;
+  c.drop_filter = [&](const pb::PeerMessage& message) {
+    abandoned += message.read_reply().required_bytes() != 0;
+    return false;
+  };
+  std::vector<ClientId> clients;
+  for (size_t i = 0; i < 300; ++i)
+    clients.push_back(c.submit(i % 3, Sites::redis_request("ZCOUNT key 0 2")));
+  c.run_for(500);
+  for (const ClientId client : clients) REQUIRE(c.reply(client)->value == ":8\r\n");
+  CHECK(abandoned == 0);
+}
+
+}  // namespace vordb::sim::read_cost_test
