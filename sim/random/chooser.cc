@@ -81,25 +81,6 @@ std::string describe_draw(const Draw& drawn) {
   return drawn.bound == 0 ? name : name + " in [0, " + std::to_string(drawn.bound) + ")";
 }
 
-// Faults that apply to the first message, disk operation or crash point once they are due.
-bool is_fault_decision(Decision decision) {
-  switch (decision) {
-    case Decision::kLose:
-    case Decision::kResetConnection:
-    case Decision::kDuplicate:
-    case Decision::kReorder:
-    case Decision::kFailWrite:
-    case Decision::kFailRead:
-    case Decision::kCorruptRecord:
-    case Decision::kStallDisk:
-    case Decision::kInjectTargetedCrash:
-    case Decision::kFireFaultPoint:
-      return true;
-    default:
-      return false;
-  }
-}
-
 }  // namespace
 
 Generator::Generator(uint64_t seed) {
@@ -190,9 +171,10 @@ uint64_t Chooser::unused_decisions() const {
 void Chooser::look_ahead(StreamState& state, Draw& drawn) {
   const std::vector<Draw>& script = *state.script;
   const bool timed = is_matched_by_time(drawn.stream.kind);
+  // A fault applies to the first message, disk operation or crash point once it is due.
   const auto is_due = [&](const Draw& one) {
     return one.time_us < drawn.time_us + kMaxEarlyUs && one.value != 0 &&
-           is_fault_decision(one.decision);
+           std::ranges::count(kFaultDecisions, one.decision) != 0;
   };
   while (timed && state.script_position < script.size() &&
          script[state.script_position].time_us + kMaxLateUs < drawn.time_us &&

@@ -245,6 +245,15 @@ enum class Decision : uint8_t {
 inline constexpr size_t kDecisions = size_t(Decision::kMisbehavior) + 1;
 const char* to_string(Decision decision);
 
+// Each nonzero decision of these kinds is a fault that can be removed.
+inline constexpr Decision kFaultDecisions[] = {
+    Decision::kInjectFault,     Decision::kLose,
+    Decision::kResetConnection, Decision::kDuplicate,
+    Decision::kReorder,         Decision::kFailWrite,
+    Decision::kFailRead,        Decision::kCorruptRecord,
+    Decision::kStallDisk,       Decision::kInjectTargetedCrash,
+    Decision::kFireFaultPoint};
+
 // The inverses of to_string(); nullopt for an unknown name.
 std::optional<StreamKind> parse_stream_kind_name(std::string_view name);
 std::optional<Decision> parse_decision_name(std::string_view name);

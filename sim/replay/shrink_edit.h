@@ -19,14 +19,6 @@ namespace vordb::sim {
 // constants and the fault injection points in the code. Setting one to 0 disables it.
 std::vector<std::string> enabled_fault_settings(const Scenario& scenario);
 
-// Each nonzero decision of these kinds is a fault that can be removed.
-inline constexpr Decision kFaultDecisions[] = {
-    Decision::kInjectFault,     Decision::kLose,
-    Decision::kResetConnection, Decision::kDuplicate,
-    Decision::kReorder,         Decision::kFailWrite,
-    Decision::kFailRead,        Decision::kCorruptRecord,
-    Decision::kStallDisk,       Decision::kInjectTargetedCrash,
-    Decision::kFireFaultPoint};
 // Each nonzero decision of these kinds is a client call.
 inline constexpr Decision kCallDecisions[] = {Decision::kSendRequest, Decision::kPipelineRequest};
 
