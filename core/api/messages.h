@@ -39,6 +39,9 @@ struct Configuration;
 struct KeyState;
 struct CausalToken;
 
+// The message of the rejection at the end of KeyMutation::timeout_ms.
+inline constexpr char kNotAppliedInTimeMessage[] = "the request timed out before it was applied";
+
 // The quorums that a vnode obtains itself for a program or listing that it executes alone (H7).
 struct OwnerQuorums {
   uint8_t read = 0;        // it first gets the writes of this many owners; 0: none
@@ -79,7 +82,8 @@ struct KeyMutation {
   // The updates that the client has seen, or null.
   std::shared_ptr<const CausalToken> causal_context;
   std::string request_token;  // idempotency key, or empty
-  // The mutation is rejected unless it is applied within this time after arrival. 0: no limit.
+  // The mutation is rejected unless it begins within this time after arrival, and is applied at
+  // most a sixth of it later. 0: no limit.
   uint32_t timeout_ms = 0;
   uint64_t expires_at_ms = 0;                       // see ClientRequest
   Hlc min_hlc;                                      // the mutation gets a higher timestamp

@@ -1,4 +1,5 @@
-// The work of expensive reads, and of key listings, which have to read the values between the keys.
+// The work of commands with expensive reads, and of key listings, which have to read the values
+// between the keys.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -99,6 +100,38 @@ TEST_CASE("reads: a small result of a large load is not first tried with too few
   c.run_for(500);
   for (const ClientId client : clients) REQUIRE(c.reply(client)->value == ":8\r\n");
   CHECK(abandoned == 0);
+}
+
+TEST_CASE("writes: a key keeps its goodput if the writes on it wait until their timeout") {
+  struct Cluster : Sites {
+    using Sites::deliver, Sites::Sites;
+  } c("aaa");
+  c.create_database();
+  c.redis(0, "HSET key field " + std::string(100'000, 'e'));  // too large for the cache
+  c.run_for(3'000);
+  for (size_t node = 0; node < c.nodes(); ++node) c.disk(node).async_reads = true;
+  c.stalls_reads = true;
+  // Each read takes one tick, in which two commands arrive.
+  std::vector<ClientId> clients;
+  int fields = 0;
+  const auto successes_in = [&](uint64_t ms) {
+    for (uint64_t tick = 0; tick < ms / kTickMs; ++tick) {
+      for (size_t node = 0; node < c.nodes(); ++node) {
+        for (DiskEvent& read : c.disk(node).take_reads()) c.deliver(node, std::move(read));
+        if (node != tick % 3)
+          clients.push_back(
+              c.submit(node, Sites::redis_request("HDEL key " + std::to_string(++fields))));
+      }
+      c.run_for(kTickMs);
+    }
+    return std::erase_if(clients, [&](ClientId client) {
+      return c.reply(client) && c.reply(client)->value == ":0\r\n";
+    });
+  };
+  const size_t capacity = successes_in(3'000);
+  REQUIRE(capacity >= 10);
+  successes_in(6'000);
+  CHECK(successes_in(3'000) >= capacity * 9 / 10);
 }
 
 }  // namespace vordb::sim::read_cost_test

@@ -59,6 +59,7 @@ struct MutateTask {
   KeyMutation mutation;
   std::vector<crdt::Dot> dots;  // dots assigned so far
   bool is_admitted = false;
+  bool has_begun = false;    // it has reached the front of its key's queue in time
   bool is_disk_low = false;  // at the time of the admission
   bool is_purging = false;   // the key has expired, and its old data is being purged first
   bool is_purged = false;    // that purge has finished
@@ -76,9 +77,10 @@ struct MutateTask {
   // The disk reads that no comparison with other owners has covered, until one begins (H12).
   std::vector<SubkeyRange> uncompared_ranges = {};
   bool has_compared_ranges = false;
-  VORDB_FIELDS(MutateTask, mutation, dots, is_admitted, is_disk_low, is_purging, is_purged,
-               resume_after_subkey, purge_steps, executed_version, deadline_us, is_duplicate,
-               result, script, waiting_since_us, uncompared_ranges, has_compared_ranges)
+  VORDB_FIELDS(MutateTask, mutation, dots, is_admitted, has_begun, is_disk_low, is_purging,
+               is_purged, resume_after_subkey, purge_steps, executed_version, deadline_us,
+               is_duplicate, result, script, waiting_since_us, uncompared_ranges,
+               has_compared_ranges)
 };
 
 // The coordinator operation on whose behalf data is replicated. The receiving owner sends the

@@ -289,11 +289,17 @@ void Writer::charge_budget(uint64_t bytes) {
 
 // Loads nothing for a mutation that execution_error() will reject.
 void Writer::plan(KeyTask& task, const Bucket* bucket) {
-  const MutateTask& mutate = std::get<MutateTask>(task.action);
+  MutateTask& mutate = std::get<MutateTask>(task.action);
   const KeyMutation& mutation = mutate.mutation;
   const KeyLoader loader(*this);
   if (!bucket || has_timed_out(mutate) || !types::data_type(*bucket).accepts(mutation.operation))
     return loader.plan(task, {});
+  // On an overloaded key, every mutation begins just before its deadline, and would be rejected
+  // after its reads. This adds at most half of the time that the coordinator has kept in reserve.
+  if (!std::exchange(mutate.has_begun, true)) {
+    mutate.deadline_us = std::max(mutate.deadline_us, turn.env.clock.monotonic_us() +
+                                                          uint64_t{mutation.timeout_ms} * 1000 / 6);
+  }
   const types::DataType& type = types::data_type(*bucket);
   if (must_wait_for_budget(mutate, *bucket)) {
     task.load = {.is_deferred = true};
@@ -332,9 +338,8 @@ std::optional<ClientError> Writer::execution_error(const KeyTask& task, const Bu
   if (!task.load.status.ok()) return read_failed();
   if (has_timed_out(mutate)) {
     return rejected(ErrorCode::kUnavailable,
-                    gate_.needs_cover(mutation.quorums)
-                        ? "timed out waiting for replicas"
-                        : "the request timed out before it was applied",
+                    gate_.needs_cover(mutation.quorums) ? "timed out waiting for replicas"
+                                                        : kNotAppliedInTimeMessage,
                     "retry later");
   }
   if (!types::data_type(*bucket).accepts(mutation.operation))
