@@ -77,8 +77,9 @@ Task read_pages(Job& job, std::string_view name, std::string_view key, Job::Repl
   ClientReply reply;
   do {
     ClientRequest request = job.request({name, key});
+    const bool is_first = !reply.next;
     request.after = std::move(reply.next);
-    co_await job.send(std::move(request), &reply);
+    co_await job.send_part(std::move(request), is_first, &reply);
   } while (take(0, reply) && reply.next);
 }
 
@@ -97,7 +98,7 @@ Task run_chunks(Job& job, Arguments args, size_t fixed, size_t step, CombinedRep
     }
     chunk.insert(chunk.end(), args.data() + first, args.data() + end);
     ClientReply reply;
-    co_await job.send(job.request(chunk), &reply);
+    co_await job.send_part(job.request(chunk), /*is_first=*/first == fixed, &reply);
     if (is_too_large(reply) && end - first > step) {
       max_members = smaller_chunk((end - first) / step);
       continue;
@@ -166,8 +167,9 @@ Task filter_set(Job& job, bool intersects, Arguments keys, std::optional<uint64_
   ClientReply page;
   do {
     ClientRequest request = job.request({"smembers", sets[0].second});
+    const bool is_first = !page.next;
     request.after = std::move(page.next);
-    co_await job.send(std::move(request), &page);
+    co_await job.send_part(std::move(request), is_first, &page);
     std::string_view rest = page.value;
     if (is_error(rest)) result->error = rest;
     ArgumentList probe = {"smismember", ""};
@@ -197,7 +199,7 @@ Task sample_with_repetition(Job& job, Arguments args, uint64_t count) {
     const std::string negated = "-" + std::to_string(chunk);
     smaller[2] = negated;
     ClientReply reply;
-    co_await job.send(job.request(smaller), &reply);
+    co_await job.send_part(job.request(smaller), /*is_first=*/result.total() == 0, &reply);
     if (is_too_large(reply) && chunk > 1) {
       chunk = smaller_chunk(chunk);
     } else {

@@ -18,6 +18,8 @@ constexpr size_t kSmallResultBytes = 1 << 20;
 // A command counts as at least one member, so this also bounds the commands of a batch.
 constexpr size_t kMaxBatchMembers = kMaxProgramMembers / 2;
 constexpr size_t kMaxBatchBytes = 256 << 10;
+// Retries have no delay, because an overloaded node usually rejects a request only after a wait.
+constexpr int kMaxPartRetries = 8;
 
 // Only a client whose node is shutting down can still receive this reply.
 ClientReply cancelled_reply() {
@@ -33,6 +35,11 @@ ClientReply cancelled_reply() {
 bool is_shed(const ClientReply& reply) {
   return reply.kind == ClientReply::Kind::kError &&
          reply.error.message == coordinator::kOverloadedMessage;
+}
+
+bool is_rejected_for_overload(const ClientReply& reply) {
+  return reply.kind == ClientReply::Kind::kError && reply.error.outcome == Outcome::kRejected &&
+         (is_shed(reply) || reply.error.message == kNotAppliedInTimeMessage);
 }
 
 }  // namespace
@@ -128,13 +135,21 @@ Task Job::send(ClientRequest request, ClientReply* reply) {
       });
 }
 
+Task Job::send_part(ClientRequest request, bool is_first, ClientReply* reply) {
+  for (int retries = is_first ? 0 : kMaxPartRetries; retries > 0; --retries) {
+    co_await send(request, reply);
+    if (!is_rejected_for_overload(*reply) || session.is_ending()) co_return;
+  }
+  co_await send(std::move(request), reply);
+}
+
 Task Job::walk(Arguments command, std::function<bool(ClientReply&, bool)> take) {
   std::string resume = encode_command(Arguments(&kResumeCommand, 1));
-  for (bool continues = true; continues;) {
+  for (bool continues = true, is_first = true; continues; is_first = false) {
     ClientRequest page = request(command);
     page.value.insert(0, resume);
     ClientReply reply;
-    co_await send(std::move(page), &reply);
+    co_await send_part(std::move(page), is_first, &reply);
     std::string_view rest = reply.value;
     take_reply(rest);
     resume = rest;

@@ -80,6 +80,10 @@ class Job {
   // its reply is the RESP-encoded error.
   Task send_all(size_t count, MakeRequest make, ReplyHandler take);
   Task send(ClientRequest request, ClientReply* reply);
+  // Like send(), for one of the consecutive requests of a command. Unless it is the first, it is
+  // sent again a few times if it is rejected because of overload, which would waste the earlier
+  // ones.
+  Task send_part(ClientRequest request, bool is_first, ClientReply* reply);
   // Runs a command on ordered rows page by page (ordered/walk.h), until `take` returns false.
   Task walk(Arguments command, std::function<bool(ClientReply& page, bool is_last)> take);
   // Executes a command of NodeServices on the other nodes, and then on this one. `replies` gets

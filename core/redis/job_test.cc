@@ -86,6 +86,36 @@ TEST_CASE("redis job: reads that are shed behind those of the same command are s
   CHECK(host.call(mget).starts_with("-CLUSTERDOWN the node is overloaded"));
 }
 
+TEST_CASE("redis job: only the later parts of a command are sent again under overload") {
+  std::vector<std::string_view> long_removal(2 * kMaxProgramMembers, "member");
+  long_removal[0] = "srem";
+  for (const auto& command : {long_removal, {"smembers", "key"}, {"lrem", "key", "0", "x"}}) {
+    // Returns the first character of the reply, if all requests from `first` to `last` fail.
+    const auto run = [&](int first, int last, const std::string& message) {
+      Host host;
+      int requests = 0;
+      host.serve = [&](Operation operation) {
+        if (operation == Operation::kRedisOpen) return ClientReply{};
+        if (++requests >= first && requests <= last)
+          return ClientReply::from_error(
+              {ErrorCode::kUnavailable, Outcome::kRejected, message, ""});
+        ClientReply reply = to_client_reply(command[0] == "smembers" ? "*0\r\n" : ":0\r\n");
+        if (requests == 1 && command[0] == "smembers") reply.next = "member";
+        if (requests == 1 && command[0] == "lrem")
+          reply.value += encode_command({&kResumeCommand, 1});
+        return reply;
+      };
+      return host.call(command)[0];
+    };
+    CAPTURE(command[0]);
+    CHECK(run(2, 5, coordinator::kOverloadedMessage) != '-');
+    CHECK(run(2, 5, kNotAppliedInTimeMessage) != '-');
+    CHECK(run(1, 1, coordinator::kOverloadedMessage) == '-');
+    CHECK(run(2, 100, coordinator::kOverloadedMessage) == '-');
+    CHECK(run(2, 2, "too few replicas are reachable") == '-');
+  }
+}
+
 TEST_CASE("redis job: FLUSHDB stops deleting keys one by one when the members have returned") {
   Host host;
   host.cluster.ring_size = 64;
