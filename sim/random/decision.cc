@@ -167,7 +167,8 @@ constexpr const char* kDecisionNames[] = {"unnamed",
                                           "subscribe",
                                           "stall_reader",
                                           "silence_connection",
-                                          "misbehavior"};
+                                          "misbehavior",
+                                          "poll_health"};
 
 static_assert(std::size(kStreamNames) == kStreamKinds && std::size(kDecisionNames) == kDecisions);
 

@@ -241,8 +241,9 @@ enum class Decision : uint8_t {
   kStallReader,  // a client stops or resumes reading
   kSilenceConnection,
   kMisbehavior,
+  kPollHealth,
 };
-inline constexpr size_t kDecisions = size_t(Decision::kMisbehavior) + 1;
+inline constexpr size_t kDecisions = size_t(Decision::kPollHealth) + 1;
 const char* to_string(Decision decision);
 
 // Each nonzero decision of these kinds is a fault that can be removed.

@@ -132,7 +132,7 @@ World::World(const Scenario& scenario, Chooser chooser, Trace::Sink sink)
       (scenario.durability == Scenario::Durability::kEither &&
        chooser_.stream(StreamKind::kWorld).chance(Decision::kUseBufferedDurability, 500'000));
   obeys_health_ = has_only_planned_changes(scenario) &&
-                  chooser_.stream(StreamKind::kMonitor).chance(Decision::kInjectFault, 750'000);
+                  chooser_.stream(StreamKind::kMonitor).chance(Decision::kPollHealth, 750'000);
   machines_.resize(scenario.nodes.count + scenario.nodes.spare_count);
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
     machines_[machine].node = std::make_unique<SimNode>(

@@ -73,7 +73,7 @@ void World::poll_reports() {
     track(uint64_t(std::abs(node(index).time().error_ms())) > 2 * scenario_.node.max_clock_drift_ms,
           machines_[index].wrong_clock_since_us);
     if (!is_final && (machines_[index].ready_us == 0 || node(index).is_stopping() ||
-                      choices.chance(Decision::kInjectFault, kPollPerMillion)))
+                      choices.chance(Decision::kPollHealth, kPollPerMillion)))
       probe_readiness(index, scenario_.workload.sites > 1 && machines_[index].ready_us != 0);
   }
   const uint32_t asked = machines[choices.below(Decision::kNode, machines.size())];
@@ -84,7 +84,7 @@ void World::poll_reports() {
   });
   const bool is_awaited = is_final ? safe_us_ < phase_since_us_
                                    : has_restarted || (obeys_health_ && !is_restart_safe());
-  if (!(is_awaited || (!is_final && choices.chance(Decision::kInjectFault, kPollPerMillion))) ||
+  if (!(is_awaited || (!is_final && choices.chance(Decision::kPollHealth, kPollPerMillion))) ||
       !node(asked).is_up() || !sim_operator_->accepts_clients(asked) ||
       http_.is_waiting_for(node(asked), kHealthPath))
     return;
