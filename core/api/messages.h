@@ -82,8 +82,8 @@ struct KeyMutation {
   // The updates that the client has seen, or null.
   std::shared_ptr<const CausalToken> causal_context;
   std::string request_token;  // idempotency key, or empty
-  // The mutation is rejected unless it begins within this time after arrival, and is applied at
-  // most a sixth of it later. 0: no limit.
+  // The mutation is rejected unless it begins within this time after arrival, and is applied by
+  // then or within a sixth of this time after it has begun, whichever is later. 0: no limit.
   uint32_t timeout_ms = 0;
   uint64_t expires_at_ms = 0;                       // see ClientRequest
   Hlc min_hlc;                                      // the mutation gets a higher timestamp

@@ -72,17 +72,6 @@ class CombinedReply {
   bool has_written_ = false;
 };
 
-// Runs SMEMBERS or a similar command, one page at a time, until `take` returns false.
-Task read_pages(Job& job, std::string_view name, std::string_view key, Job::ReplyHandler take) {
-  ClientReply reply;
-  do {
-    ClientRequest request = job.request({name, key});
-    const bool is_first = !reply.next;
-    request.after = std::move(reply.next);
-    co_await job.send_part(std::move(request), is_first, &reply);
-  } while (take(0, reply) && reply.next);
-}
-
 // Runs a command that names many members in chunks. Each takes `step` arguments, which follow the
 // first `fixed` ones. Only the owners know the size of the stored
 // values, so the chunks shrink if one is rejected as too large.
@@ -98,7 +87,7 @@ Task run_chunks(Job& job, Arguments args, size_t fixed, size_t step, CombinedRep
     }
     chunk.insert(chunk.end(), args.data() + first, args.data() + end);
     ClientReply reply;
-    co_await job.send_part(job.request(chunk), /*is_first=*/first == fixed, &reply);
+    co_await job.send(job.request(chunk), &reply);
     if (is_too_large(reply) && end - first > step) {
       max_members = smaller_chunk((end - first) / step);
       continue;
@@ -130,7 +119,7 @@ Task unite(Job& job, Arguments keys, SetResult* result) {
     return result->error.empty();
   };
   for (size_t i = 0; i < keys.size() && result->error.empty(); ++i)
-    co_await read_pages(job, "smembers", keys[i], take);
+    co_await job.read_pages("smembers", keys[i], take);
   result->size = members.size();
   while (result->error.empty() && !members.empty())
     ReplyWriter(&result->members, false).bulk(members.extract(members.begin()).value());
@@ -167,9 +156,8 @@ Task filter_set(Job& job, bool intersects, Arguments keys, std::optional<uint64_
   ClientReply page;
   do {
     ClientRequest request = job.request({"smembers", sets[0].second});
-    const bool is_first = !page.next;
     request.after = std::move(page.next);
-    co_await job.send_part(std::move(request), is_first, &page);
+    co_await job.send(std::move(request), &page);
     std::string_view rest = page.value;
     if (is_error(rest)) result->error = rest;
     ArgumentList probe = {"smismember", ""};
@@ -199,7 +187,7 @@ Task sample_with_repetition(Job& job, Arguments args, uint64_t count) {
     const std::string negated = "-" + std::to_string(chunk);
     smaller[2] = negated;
     ClientReply reply;
-    co_await job.send_part(job.request(smaller), /*is_first=*/result.total() == 0, &reply);
+    co_await job.send(job.request(smaller), &reply);
     if (is_too_large(reply) && chunk > 1) {
       chunk = smaller_chunk(chunk);
     } else {
@@ -246,7 +234,7 @@ Task sample_distinct(Job& job, Arguments args, uint64_t count) {
     const auto take_page = [&](ClientReply& reply, bool) { return take(0, reply); };
     co_await job.walk(all, take_page);
   } else {
-    co_await read_pages(job, name, args[1], take);
+    co_await job.read_pages(name, args[1], take);
   }
   if (!error.empty()) co_return job.out().raw(error);
   job.out().array(picked.size() * (has_values && !job.session.client.is_resp3 ? 2 : 1));
@@ -349,7 +337,7 @@ Task walk_in_pages(Job& job, Arguments args) {
 
 Task in_pages(Job& job, Arguments args) {
   CombinedReply result(job);
-  co_await read_pages(job, args[0], args[1], result.taker());
+  co_await job.read_pages(args[0], args[1], result.taker());
   result.write();
 }
 

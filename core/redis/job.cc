@@ -19,7 +19,7 @@ constexpr size_t kSmallResultBytes = 1 << 20;
 constexpr size_t kMaxBatchMembers = kMaxProgramMembers / 2;
 constexpr size_t kMaxBatchBytes = 256 << 10;
 // Retries have no delay, because an overloaded node usually rejects a request only after a wait.
-constexpr int kMaxPartRetries = 8;
+constexpr int kMaxRetries = 8;
 
 // Only a client whose node is shutting down can still receive this reply.
 ClientReply cancelled_reply() {
@@ -32,14 +32,10 @@ ClientReply cancelled_reply() {
   return reply;
 }
 
-bool is_shed(const ClientReply& reply) {
-  return reply.kind == ClientReply::Kind::kError &&
-         reply.error.message == coordinator::kOverloadedMessage;
-}
-
 bool is_rejected_for_overload(const ClientReply& reply) {
   return reply.kind == ClientReply::Kind::kError && reply.error.outcome == Outcome::kRejected &&
-         (is_shed(reply) || reply.error.message == kNotAppliedInTimeMessage);
+         (reply.error.message == coordinator::kOverloadedMessage ||
+          reply.error.message == kNotAppliedInTimeMessage);
 }
 
 }  // namespace
@@ -128,28 +124,29 @@ Task Job::execute(const Command& command, Arguments arguments) {
 
 Task Job::send(ClientRequest request, ClientReply* reply) {
   co_await send_all(
-      1, [&](size_t) { return std::move(request); },
+      1, [&](size_t) { return has_progress_ ? ClientRequest(request) : std::move(request); },
       [&](size_t, ClientReply& received) {
         *reply = std::move(received);
         return true;
       });
 }
 
-Task Job::send_part(ClientRequest request, bool is_first, ClientReply* reply) {
-  for (int retries = is_first ? 0 : kMaxPartRetries; retries > 0; --retries) {
-    co_await send(request, reply);
-    if (!is_rejected_for_overload(*reply) || session.is_ending()) co_return;
-  }
-  co_await send(std::move(request), reply);
+Task Job::read_pages(std::string_view name, std::string_view key, ReplyHandler take) {
+  ClientReply reply;
+  do {
+    ClientRequest page = request({name, key});
+    page.after = std::move(reply.next);
+    co_await send(std::move(page), &reply);
+  } while (take(0, reply) && reply.next);
 }
 
 Task Job::walk(Arguments command, std::function<bool(ClientReply&, bool)> take) {
   std::string resume = encode_command(Arguments(&kResumeCommand, 1));
-  for (bool continues = true, is_first = true; continues; is_first = false) {
+  for (bool continues = true; continues;) {
     ClientRequest page = request(command);
     page.value.insert(0, resume);
     ClientReply reply;
-    co_await send_part(std::move(page), is_first, &reply);
+    co_await send(std::move(page), &reply);
     std::string_view rest = reply.value;
     take_reply(rest);
     resume = rest;
@@ -188,9 +185,25 @@ bool Job::try_authorize(Permission permission, std::string_view bucket) {
   return !error;
 }
 
+void Job::defer_rejected_requests(bool writes, int* retries) {
+  // A read can be repeated even if it has succeeded. A write cannot, and must not be overtaken.
+  const auto rejected =
+      writes ? std::find_if_not(replies_.rbegin(), replies_.rend(), is_rejected_for_overload).base()
+             : std::ranges::find_if(replies_, is_rejected_for_overload);
+  has_progress_ |= std::any_of(replies_.begin(), rejected, [](const ClientReply& reply) {
+    return reply.kind != ClientReply::Kind::kError;
+  });
+  *retries = rejected == replies_.begin() ? *retries + 1 : 0;
+  // A blocking pop retries on its own, within its timeout.
+  if (has_progress_ && *retries <= kMaxRetries && !session.is_ending() &&
+      !command_.has(Command::kBlocks))
+    replies_.erase(rejected, replies_.end());
+}
+
 Task Job::send_all(size_t count, MakeRequest make, ReplyHandler take) {
   std::optional<ClientReply> failure;
   size_t round_size = kFirstRoundRequests;
+  int retries = 0;
   bool continues = true;
   for (size_t next = 0; next < count && continues;) {
     std::vector<ClientRequest> requests;
@@ -211,12 +224,9 @@ Task Job::send_all(size_t count, MakeRequest make, ReplyHandler take) {
     } else {
       requests_ = std::move(requests);
       co_await Round(*this);
+      defer_rejected_requests(writes, &retries);
     }
     round_bytes_ = 0;
-    // A read may have been shed only because it waited behind the earlier ones of its round. As
-    // long as each round makes progress, the remaining reads move to the next one.
-    const auto shed = std::ranges::find_if(replies_, is_shed);
-    if (!writes && shed != replies_.begin()) replies_.erase(shed, replies_.end());
     size_t largest = 1;
     for (ClientReply& reply : replies_) {
       largest = std::max(largest, reply.value.size());

@@ -31,7 +31,7 @@ class Job {
       "ERR the reply would exceed 128 MiB; request less data, or use SCAN, SSCAN or HSCAN";
 
   // The callbacks of send_all(). MakeRequest builds the request with the given index, and
-  // may be called again for a read other than the first.
+  // is called again if the request is resent.
   using MakeRequest = std::function<ClientRequest(size_t index)>;
   // Consumes a reply, and returns false to stop sending. It is still called for the requests that
   // were already sent.
@@ -77,13 +77,12 @@ class Job {
   Task execute(const Command& command, Arguments arguments);
   // Sends `count` requests, a limited number at a time, and passes their replies to `take` in
   // order. Creates the selected database before the first write. If a request fails, the `value` of
-  // its reply is the RESP-encoded error.
+  // its reply is the RESP-encoded error. Once a request of the job has succeeded, those that are
+  // rejected because of overload are resent a few times, so that the earlier work is not wasted.
   Task send_all(size_t count, MakeRequest make, ReplyHandler take);
   Task send(ClientRequest request, ClientReply* reply);
-  // Like send(), for one of the consecutive requests of a command. Unless it is the first, it is
-  // sent again a few times if it is rejected because of overload, which would waste the earlier
-  // ones.
-  Task send_part(ClientRequest request, bool is_first, ClientReply* reply);
+  // Runs SMEMBERS or a similar command, one page at a time, until `take` returns false.
+  Task read_pages(std::string_view name, std::string_view key, ReplyHandler take);
   // Runs a command on ordered rows page by page (ordered/walk.h), until `take` returns false.
   Task walk(Arguments command, std::function<bool(ClientReply& page, bool is_last)> take);
   // Executes a command of NodeServices on the other nodes, and then on this one. `replies` gets
@@ -112,6 +111,9 @@ class Job {
     Job& job;
   };
 
+  // Removes the replies from the end of `replies_` whose requests belong in the next round.
+  // `retries` counts the consecutive rounds that were rejected from their first request on.
+  void defer_rejected_requests(bool writes, int* retries);
   size_t result_bytes() const { return output.size() + buffered_bytes_ + round_bytes_; }
 
   const Command& command_;
@@ -119,7 +121,8 @@ class Job {
   ArgumentList arguments_;
   CommandScope scope_;
   bool is_started_ = false;
-  std::string batch_;  // all commands of a batch, encoded
+  bool has_progress_ = false;  // a request has succeeded
+  std::string batch_;          // all commands of a batch, encoded
   std::vector<uint32_t> batched_ids_;
   size_t batched_members_ = 0;  // the sum of member_count() over `batch_`
   std::vector<ClientRequest> requests_;

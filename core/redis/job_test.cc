@@ -14,7 +14,7 @@ namespace vordb::redis::job_test {
 class Host final : public SessionHost {
  public:
   size_t capacity = SIZE_MAX;
-  std::function<ClientReply(Operation)> serve = [](Operation) {
+  std::function<ClientReply(const ClientRequest&)> serve = [](const ClientRequest&) {
     return to_client_reply("$1\r\nv\r\n");
   };
   uint64_t now_us = 0;
@@ -36,10 +36,11 @@ class Host final : public SessionHost {
     }
     return std::exchange(reply_, {});
   }
+  void disconnect() { session_.disconnect(); }
 
  private:
   void submit(uint32_t tag, ClientRequest&& request) override {
-    waiting_.emplace_back(tag, request.operation);
+    waiting_.emplace_back(tag, std::move(request));
   }
   void respond(uint32_t, std::string_view reply) override { reply_ = reply; }
   void end_connection() override {}
@@ -71,7 +72,7 @@ class Host final : public SessionHost {
   bool set_parameter(const std::string&, std::string_view) override { return false; }
 
   Session session_{*this, {}};
-  std::deque<std::pair<uint32_t, Operation>> waiting_;
+  std::deque<std::pair<uint32_t, ClientRequest>> waiting_;
   std::string reply_;
 };
 
@@ -86,43 +87,84 @@ TEST_CASE("redis job: reads that are shed behind those of the same command are s
   CHECK(host.call(mget).starts_with("-CLUSTERDOWN the node is overloaded"));
 }
 
-TEST_CASE("redis job: only the later parts of a command are sent again under overload") {
+// Runs a command whose requests fail from number `first` to number `last`, counted from 1.
+struct OverloadedRun {
+  int first = 0, last = 0;
+  std::string message = coordinator::kOverloadedMessage;
+  bool disconnects = false;  // during the first request
+  int requests = 0;
+
+  std::string call(const std::vector<std::string_view>& command) {
+    Host host;
+    host.cluster.ring_size = 64;
+    host.serve = [&](const ClientRequest& request) {
+      if (request.operation == Operation::kRedisOpen) return ClientReply{};
+      if (disconnects) host.disconnect();
+      if (++requests >= first && requests <= last)
+        return ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected, message, ""});
+      return serve(request);
+    };
+    return host.call(command);
+  }
+
+  // Every key is a set, and the first request of a command does not complete it.
+  ClientReply serve(const ClientRequest& request) const {
+    const auto is = [&](const char* name) { return request.value.find(name) != std::string::npos; };
+    ClientReply reply = to_client_reply(is("type")         ? "+set\r\n"
+                                        : is("smembers")   ? "*1\r\n$1\r\nm\r\n"
+                                        : is("smismember") ? "*1\r\n:1\r\n"
+                                        : is("\nset\r")    ? "+OK\r\n"
+                                                           : ":1\r\n");
+    if (is("spop")) reply.value = concat({"*", std::to_string(kMaxProgramMembers), "\r\n"});
+    if (requests == 1 && is("smembers")) reply.next = "m";
+    if (requests == 1 && is("lrem")) reply.value += encode_command({&kResumeCommand, 1});
+    if (request.operation == Operation::kRedisScan) {
+      reply.value.clear();
+      if (requests == 1) reply.next = make_key_cursor(1, "");
+    }
+    return reply;
+  }
+};
+
+TEST_CASE("redis job: only the later requests of a command are sent again under overload") {
   std::vector<std::string_view> long_removal(2 * kMaxProgramMembers, "member");
   long_removal[0] = "srem";
-  for (const auto& command : {long_removal, {"smembers", "key"}, {"lrem", "key", "0", "x"}}) {
-    // Returns the first character of the reply, if all requests from `first` to `last` fail.
-    const auto run = [&](int first, int last, const std::string& message) {
-      Host host;
-      int requests = 0;
-      host.serve = [&](Operation operation) {
-        if (operation == Operation::kRedisOpen) return ClientReply{};
-        if (++requests >= first && requests <= last)
-          return ClientReply::from_error(
-              {ErrorCode::kUnavailable, Outcome::kRejected, message, ""});
-        ClientReply reply = to_client_reply(command[0] == "smembers" ? "*0\r\n" : ":0\r\n");
-        if (requests == 1 && command[0] == "smembers") reply.next = "member";
-        if (requests == 1 && command[0] == "lrem")
-          reply.value += encode_command({&kResumeCommand, 1});
-        return reply;
-      };
-      return host.call(command)[0];
-    };
+  const std::string two_steps = std::to_string(2 * kMaxProgramMembers);
+  for (const auto& command : {long_removal,
+                              {"smembers", "a"},
+                              {"lrem", "a", "0", "x"},
+                              {"spop", "a", two_steps},
+                              {"sunion", "a", "b"},
+                              {"sinter", "a", "b"},
+                              {"zunion", "1", "a"},
+                              {"keys", "*"},
+                              {"mset", "a", "1", "b", "2"}}) {
     CAPTURE(command[0]);
-    CHECK(run(2, 5, coordinator::kOverloadedMessage) != '-');
-    CHECK(run(2, 5, kNotAppliedInTimeMessage) != '-');
-    CHECK(run(1, 1, coordinator::kOverloadedMessage) == '-');
-    CHECK(run(2, 100, coordinator::kOverloadedMessage) == '-');
-    CHECK(run(2, 2, "too few replicas are reachable") == '-');
+    OverloadedRun normal;
+    const std::string expected = normal.call(command);
+    const int last = normal.requests;
+    REQUIRE(last > 1);
+    CHECK(OverloadedRun{last, last + 7}.call(command) == expected);
+    CHECK(OverloadedRun{last, last + 7, kNotAppliedInTimeMessage}.call(command) == expected);
+    CHECK(OverloadedRun{last, last + 9}.call(command) != expected);
+    CHECK(OverloadedRun{last, last, "too few replicas are reachable"}.call(command) != expected);
+    CHECK(OverloadedRun{.first = last, .last = last, .disconnects = true}.call(command) !=
+          expected);
+    CHECK(OverloadedRun{1, 2}.call(command) != expected);
   }
+}
+
+TEST_CASE("redis job: a rejected write is not sent again after a later one") {
+  CHECK(OverloadedRun{2, 2}.call({"mset", "a", "0", "b", "1", "b", "2"}).starts_with('-'));
 }
 
 TEST_CASE("redis job: FLUSHDB stops deleting keys one by one when the members have returned") {
   Host host;
   host.cluster.ring_size = 64;
   uint32_t pages = 0;
-  host.serve = [&](Operation operation) {
+  host.serve = [&](const ClientRequest& request) {
     ClientReply reply;
-    if (operation == Operation::kRedisScan) {
+    if (request.operation == Operation::kRedisScan) {
       host.now_us += 400'000;
       if (++pages < 64) reply.next = make_key_cursor(pages, "");
     } else if (pages < 5) {

@@ -64,13 +64,9 @@ class Combination {
       return error_.empty();
     };
     const ArgumentList all{"zrange", options_.keys[index], "0", "-1", "withscores"};
-    if (!is_set) co_await job_.walk(all, take);
-    for (ClientReply page; is_set;) {
-      ClientRequest request = job_.request({"smembers", options_.keys[index]});
-      request.after = std::move(page.next);
-      co_await job_.send(std::move(request), &page);
-      if (!take(page, false) || !page.next) break;
-    }
+    if (!is_set) co_return co_await job_.walk(all, take);
+    const auto take_members = [&](size_t, ClientReply& page) { return take(page, false); };
+    co_await job_.read_pages("smembers", options_.keys[index], take_members);
   }
 
   Task write() {
