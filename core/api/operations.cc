@@ -1,5 +1,7 @@
 #include "core/api/operations.h"
 
+#include "absl/strings/escaping.h"
+
 namespace vordb {
 
 namespace {
@@ -47,6 +49,10 @@ std::string must_be_one_of(const std::vector<std::string>& names) {
     text += names[i];
   }
   return text;
+}
+
+std::string not_value(std::string_view value) {
+  return ", not '" + absl::CHexEscape(std::string(value.substr(0, 64))) + "'";
 }
 
 }  // namespace vordb

@@ -161,5 +161,7 @@ std::vector<std::string> bucket_type_names(std::span<const BucketTypeRow> types 
 std::vector<std::string> consistency_names();
 // Returns "must be a, b or c", for error messages.
 std::string must_be_one_of(const std::vector<std::string>& names);
+// Returns ", not 'x'", which can follow it. The value is escaped, and cut off after 64 bytes.
+std::string not_value(std::string_view value);
 
 }  // namespace vordb

@@ -148,7 +148,7 @@ TEST_CASE("client codec: bucket presets and quorums") {
   config->clear_consistency();
   config->set_type("hash");
   CHECK(decode(message).error->message ==
-        "BucketConfig.type: must be lww, orswot, pn_counter or redis");
+        "BucketConfig.type: must be lww, orswot, pn_counter or redis, not 'hash'");
   config->set_type("pn_counter");
   CHECK(decode(message).request.config.type == BucketType::kPnCounter);
   message.mutable_create_bucket()->clear_config();

@@ -34,8 +34,8 @@ absl::Status apply_preset(std::string_view name, BucketConfig* config) {
   if (name.empty()) return absl::OkStatus();
   const Consistency* preset = find_consistency(name);
   if (!preset) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("BucketConfig.consistency: ", must_be_one_of(consistency_names())));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "BucketConfig.consistency: ", must_be_one_of(consistency_names()), not_value(name)));
   }
   if ((config->write_quorum != 0 && config->write_quorum != preset->write_quorum) ||
       (config->read_quorum != 0 && config->read_quorum != preset->read_quorum)) {
@@ -60,8 +60,8 @@ absl::Status from_pb(const pb::BucketConfig& message, BucketConfig* config) {
   const BucketTypeRow* type =
       message.type().empty() ? &row_of(BucketType::kLww) : find_bucket_type(message.type());
   if (!type) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("BucketConfig.type: ", must_be_one_of(bucket_type_names())));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "BucketConfig.type: ", must_be_one_of(bucket_type_names()), not_value(message.type())));
   }
   config->type = type->type;
   config->ttl_seconds = message.has_ttl_seconds() ? uint64_t(message.ttl_seconds()) : kDefaultTtl;

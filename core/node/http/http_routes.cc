@@ -35,7 +35,7 @@ HttpRoute route_verb(std::optional<BucketType> type, DataTarget target, HttpRequ
     target.operation = row.operation;
     return route_data(std::move(target), request, codec);
   }
-  return route_not_found();
+  return route_not_found(request.target);
 }
 
 // Routes a key in a default bucket, and its subpaths.
@@ -45,7 +45,7 @@ HttpRoute route_default(BucketType type, HttpRequest& request, ClientCodec& code
   DataTarget target;
   target.key = path[1];
   if (path.size() == 3) return route_verb(type, std::move(target), request, codec);
-  if (path.size() != 2) return route_not_found();
+  if (path.size() != 2) return route_not_found(request.target);
   if (request.method == "GET") {
     target.operation = row_of(type).read;
   } else if (request.method == "DELETE") {
@@ -64,7 +64,7 @@ HttpRoute route_bucket(HttpRequest& request, ClientCodec& codec) {
   const std::vector<std::string>& path = request.target.segments;
   DataTarget target;
   target.bucket = path[1];
-  if (target.bucket.empty()) return route_not_found();
+  if (target.bucket.empty()) return route_not_found(request.target);
   if (path.size() == 2) {
     if (request.method != "GET") return method_not_allowed("GET");
     target.operation = Operation::kListKeys;
@@ -72,7 +72,7 @@ HttpRoute route_bucket(HttpRequest& request, ClientCodec& codec) {
   }
   target.key = path[2];
   if (path.size() == 4) return route_verb(std::nullopt, std::move(target), request, codec);
-  if (path.size() != 3) return route_not_found();
+  if (path.size() != 3) return route_not_found(request.target);
   if (request.method == "GET") {
     target.operation = Operation::kGet;
     target.by_bucket_type = true;
@@ -96,7 +96,7 @@ HttpRoute route_buckets(HttpRequest& request, ClientCodec& codec) {
     target.operation = Operation::kListBuckets;
     return route_data(std::move(target), request, codec);
   }
-  if (path.size() != 2 || path[1].empty()) return route_not_found();
+  if (path.size() != 2 || path[1].empty()) return route_not_found(request.target);
   if (request.method == "PATCH") {
     const std::string problem =
         check_parameters(request.target, {}) + check_no_idempotency_key(request);

@@ -2,8 +2,10 @@
 
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "core/base/hex.h"
 #include "core/base/host_port.h"
 #include "core/node/access/secret_hash.h"
@@ -188,7 +190,7 @@ HttpRoute route_users(HttpRequest& request) {
     if (request.target.segments.back() != verb) continue;
     return request.method == "POST" ? route_user_change(kind, request) : method_not_allowed("POST");
   }
-  return route_not_found();
+  return route_not_found(request.target);
 }
 
 // Reads an optional integer field. Returns the problem, if any.
@@ -304,7 +306,9 @@ HttpRoute route_update_bucket(const std::string& name, HttpRequest& request) {
   if (fields.find("consistency")) {
     const std::string* text = string_field(fields, "consistency");
     const Consistency* level = text ? find_consistency(*text) : nullptr;
-    if (!level) return bad_request("consistency " + must_be_one_of(consistency_names()));
+    if (!level)
+      return bad_request("consistency " + must_be_one_of(consistency_names()) +
+                         (text ? not_value(*text) : ""));
     if (w.value_or(level->write_quorum) != level->write_quorum ||
         r.value_or(level->read_quorum) != level->read_quorum)
       return bad_request("consistency must agree with write_quorum and read_quorum");
@@ -358,9 +362,13 @@ Permission required_permission(AdminCall call) {
   return Permission::kAdmin;
 }
 
-HttpRoute route_not_found() {
-  return immediate_response(
-      http_error(404, "not_found", "no such route; the web console is at /console"));
+HttpRoute route_not_found(const HttpTarget& target) {
+  const std::string path = absl::StrJoin(target.segments, "/").substr(0, 64);
+  return immediate_response(http_error(
+      404, "not_found",
+      absl::StrCat(
+          "no such route: /", absl::CHexEscape(path),
+          "; keys are under /kv, /set, /counter and /bucket, and the web console is at /console")));
 }
 
 HttpRoute method_not_allowed(const std::string& allow) {
@@ -389,7 +397,7 @@ HttpRoute route_admin(HttpRequest& request) {
                                               : make_admin_route(each.call);
   }
   if (path.size() == 3 && path[0] == "admin" && path[1] == "users") return route_users(request);
-  if (path.size() != 2 || path[0] != "admin") return route_not_found();
+  if (path.size() != 2 || path[0] != "admin") return route_not_found(request.target);
   if (path[1] == "drain" || path[1] == "resume") {
     if (request.method != "POST") return method_not_allowed("POST");
     HttpRoute routed = route_command(AdminCall::kChangeCluster, request);
@@ -403,7 +411,7 @@ HttpRoute route_admin(HttpRequest& request) {
     if (request.method != "POST") return method_not_allowed("POST");
     return each.kind == Kind::kJoin ? route_join(request) : route_change(each.kind, request);
   }
-  return route_not_found();
+  return route_not_found(request.target);
 }
 
 }  // namespace vordb

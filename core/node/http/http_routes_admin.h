@@ -15,7 +15,7 @@ HttpRoute route_readiness(const HttpRequest& request);
 HttpRoute route_update_bucket(const std::string& name, HttpRequest& request);
 
 // Immediate 404 and 405 responses. `allow` lists the methods that the route accepts.
-HttpRoute route_not_found();
+HttpRoute route_not_found(const HttpTarget& target);
 HttpRoute method_not_allowed(const std::string& allow);
 
 }  // namespace vordb

@@ -126,6 +126,17 @@ TEST_CASE("http routes: malformed data requests are rejected") {
         400);
 }
 
+TEST_CASE("http routes: an error names the path, the value or the position that is wrong") {
+  const auto names = [](const HttpRoute& routed, const char* text) {
+    return routed.response->body.find(text) != std::string::npos;
+  };
+  CHECK(names(route_request("GET", "/sets/fruit"), "/sets/fruit"));
+  CHECK(names(route_request("GET", "/%ff"), "xff"));
+  CHECK(names(route_request("PATCH", "/buckets/b", R"({"consistency":"strong"})"), "'strong'"));
+  CHECK(names(route_request("POST", "/buckets", R"({"name":"b","consistency":"x"})"), "'x'"));
+  CHECK(names(route_request("PUT", "/kv/k", R"({"value":"v"])"), "byte 13"));
+}
+
 TEST_CASE("http routes: an overlong bucket name is reported as not found") {
   const std::string name(65, 'b');
   CHECK(immediate_status("GET", "/buckets/" + name) == 404);

@@ -52,10 +52,10 @@ struct FieldReader {
   bool start_array(size_t) { return open(true); }
   bool end_array() { return close(); }
 
-  bool parse_error(size_t, const std::string&, const nlohmann::detail::exception& error) {
+  bool parse_error(size_t position, const std::string&, const nlohmann::detail::exception& error) {
     // Error 406 is "number overflow".
     number_overflow = error.id == 406;
-    if (problem.empty()) problem = "the body is not valid JSON";
+    error_position = position;
     return false;
   }
 
@@ -123,6 +123,7 @@ struct FieldReader {
   int depth = 0;
   bool in_list = false;
   bool number_overflow = false;
+  size_t error_position = 0;
   std::string problem;
 };
 
@@ -155,23 +156,33 @@ std::string with_short_numbers(std::string_view text) {
   return out;
 }
 
+constexpr char kInvalidJson[] = "the body is not valid JSON";
+
+// The first byte has position 1.
+std::string invalid_json_at(size_t position) {
+  return fmt::format("{} at byte {}", kInvalidJson, position);
+}
+
 }  // namespace
 
 std::optional<std::string> JsonFieldParser::parse(std::string_view text) {
   fields_.clear();
   // The library treats a NUL byte as the end of the input and ignores the rest.
-  if (text.find('\0') != std::string_view::npos) return "the body is not valid JSON";
+  if (const size_t nul = text.find('\0'); nul != std::string_view::npos)
+    return invalid_json_at(nul + 1);
   fields_.reserve(names_.size());  // keeps FieldReader::current valid
   FieldReader reader(this);
   bool valid = Json::sax_parse(text.begin(), text.end(), &reader);
-  if (reader.number_overflow) {
+  const bool shortens_numbers = reader.number_overflow;
+  if (shortens_numbers) {
     const std::string shorter = with_short_numbers(text);
     fields_.clear();
     reader = FieldReader(this);
     valid = Json::sax_parse(shorter.begin(), shorter.end(), &reader);
   }
   if (valid) return std::nullopt;
-  return reader.problem.empty() ? std::string("the body is not valid JSON") : reader.problem;
+  if (!reader.problem.empty()) return reader.problem;
+  return shortens_numbers ? kInvalidJson : invalid_json_at(reader.error_position);
 }
 
 std::optional<std::string> JsonFieldParser::parse_strict(std::string_view text) {
