@@ -147,8 +147,10 @@ absl::Status Listener::listen(const std::string& host, uint16_t port) {
   const auto found = resolver.resolve(host, std::to_string(port), tcp::resolver::passive, error);
   if (!error && !found.empty()) error = impl_->open(found.begin()->endpoint());
   if (error) {
-    return absl::UnavailableError(
-        absl::StrCat("cannot listen on ", format_address(host, port), ": ", error.message()));
+    return absl::UnavailableError(absl::StrCat(
+        "cannot listen on ", format_address(host, port), ": ", error.message(),
+        error == boost::asio::error::address_in_use ? "; stop the other process, or change the port"
+                                                    : ""));
   }
   impl_->accept();
   return absl::OkStatus();
