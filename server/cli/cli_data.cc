@@ -155,7 +155,9 @@ int print_not_found(Cli& cli, const pb::Response& response) {
     set_context(json, response.not_found().context());
     print_json(cli, json);
   } else {
-    cli.err << "not found\n";
+    cli.err << "not found: " << printable(response.not_found().key())
+            << "\n  hint: Registers (get), sets (members) and counters (value) are in separate "
+               "buckets.\n";
   }
   return kCliNotFound;
 }

@@ -226,7 +226,7 @@ TEST_CASE("registers from the shell: text, binary values, standard input, JSON")
   const CliResult absent = cli({"get", "k"});
   CHECK(absent.status == kCliNotFound);
   CHECK(absent.out.empty());
-  CHECK(absent.err == "not found\n");
+  CHECK(absent.err.starts_with("not found: k\n"));
 }
 
 TEST_CASE("sets and counters from the shell") {
