@@ -167,8 +167,9 @@ Json redis_to_json(const RunResult& result) {
 }  // namespace
 
 std::string format_report(const Scenario& scenario, const RunResult& result, uint64_t real_ms) {
-  std::string out = absl::StrCat(scenario.name, " seed ", result.seed, ": ", verdict_of(result),
-                                 "\nhash ", result.hash.hex(), "\n");
+  const std::string verdict =
+      absl::StrCat(scenario.name, " seed ", result.seed, ": ", verdict_of(result), "\n");
+  std::string out = absl::StrCat(verdict, "hash ", result.hash.hex(), "\n");
   // A served run has shown its steps already.
   for (const std::string& step :
        scenario.inputs ? std::vector<std::string>() : result.scripted_step_lines)
@@ -227,7 +228,8 @@ std::string format_report(const Scenario& scenario, const RunResult& result, uin
     append_cluster_table(out, result.network, result.operators);
     append_message_table(out, result.messages);
   }
-  return out;
+  // The tables are longer than a terminal.
+  return absl::StrCat(out, "\n", verdict);
 }
 
 std::string to_json(const Scenario& scenario, const RunResult& result, uint64_t real_ms) {
