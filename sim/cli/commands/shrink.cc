@@ -80,6 +80,9 @@ std::string report_of(const ShrinkJob& job, const ShrinkSize& before, const Shri
   std::string text =
       absl::StrCat(shrunk.attempt.scenario.name, " seed ", shrunk.attempt.recording.run.seed, ": ",
                    to_string(violation.property), ": ", violation.text, "\n");
+  if (const uint64_t seed = job.file.recording.run.seed; seed != shrunk.attempt.recording.run.seed)
+    absl::StrAppend(&text, "this seed replaces seed ", seed,
+                    ", and fails in the same way in a smaller scenario\n");
   for (const SizeRow& row : rows) {
     std::string name = row.name;
     name.resize(10, ' ');
