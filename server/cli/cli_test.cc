@@ -226,7 +226,9 @@ TEST_CASE("registers from the shell: text, binary values, standard input, JSON")
   const CliResult absent = cli({"get", "k"});
   CHECK(absent.status == kCliNotFound);
   CHECK(absent.out.empty());
-  CHECK(absent.err.starts_with("not found: k\n"));
+  CHECK(absent.err ==
+        "not found: k\n"
+        "  hint: Registers (get), sets (members) and counters (value) are in separate buckets.\n");
 }
 
 TEST_CASE("sets and counters from the shell") {
