@@ -194,10 +194,12 @@ void Job::defer_rejected_requests(bool writes, int* retries) {
     return reply.kind != ClientReply::Kind::kError;
   });
   *retries = rejected == replies_.begin() ? *retries + 1 : 0;
+  // A read may have been shed only because it waited behind the earlier ones of its round.
+  const bool is_behind_others = !writes && rejected != replies_.begin();
   // A blocking pop retries on its own, within its timeout.
-  if (has_progress_ && *retries <= kMaxRetries && !session.is_ending() &&
-      !command_.has(Command::kBlocks))
-    replies_.erase(rejected, replies_.end());
+  const bool may_retry = has_progress_ && *retries <= kMaxRetries && !session.is_ending() &&
+                         !command_.has(Command::kBlocks);
+  if (is_behind_others || may_retry) replies_.erase(rejected, replies_.end());
 }
 
 Task Job::send_all(size_t count, MakeRequest make, ReplyHandler take) {

@@ -87,6 +87,24 @@ TEST_CASE("redis job: reads that are shed behind those of the same command are s
   CHECK(host.call(mget).starts_with("-CLUSTERDOWN the node is overloaded"));
 }
 
+TEST_CASE("redis job: a blocking pop reads all its keys, but does not resend a rejected pop") {
+  Host host;
+  host.capacity = 1;
+  int reads = 0, pops = 0;
+  host.serve = [&](const ClientRequest& request) {
+    host.now_us += 1'000'000;
+    if (request.operation == Operation::kRedisOpen) return ClientReply{};
+    if (request.value.find("type") != std::string::npos)
+      return to_client_reply(++reads == 3 ? "+list\r\n" : "+none\r\n");
+    ++pops;
+    return ClientReply::from_error(
+        {ErrorCode::kUnavailable, Outcome::kRejected, coordinator::kOverloadedMessage, ""});
+  };
+  host.call({"blpop", "a", "b", "c", "1"});
+  CHECK(reads == 3);
+  CHECK(pops == 1);
+}
+
 // Runs a command whose requests fail from number `first` to number `last`, counted from 1.
 struct OverloadedRun {
   int first = 0, last = 0;
