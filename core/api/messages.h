@@ -52,6 +52,14 @@ struct OwnerQuorums {
   VORDB_FIELDS(OwnerQuorums, read, write, wants_all, is_covered, is_disputed)
 };
 
+// Writes that a node has shown to clients on behalf of one replica (D19). As long as that replica
+// keeps its ID, it has these writes or their successors, even if its clock does not cover them.
+struct ShownWrites {
+  crdt::ReplicaId replica;  // all zero: unknown
+  std::shared_ptr<const CausalToken> token;
+  VORDB_FIELDS(ShownWrites, replica, token)
+};
+
 // Coordinator -> vnode: mutate one key. The vnode replies once the mutation is durable, and sends
 // the changed entries to the other owners, which acknowledge directly to the coordinator (KeyAck).
 struct KeyMutation {
@@ -85,9 +93,9 @@ struct KeyMutation {
   // The mutation is rejected unless it begins within this time after arrival, and is applied by
   // then or within a sixth of this time after it has begun, whichever is later. 0: no limit.
   uint32_t timeout_ms = 0;
-  uint64_t expires_at_ms = 0;                       // see ClientRequest
-  Hlc min_hlc;                                      // the mutation gets a higher timestamp
-  std::shared_ptr<const CausalToken> node_context;  // null: no writes
+  uint64_t expires_at_ms = 0;  // see ClientRequest
+  Hlc min_hlc;                 // the mutation gets a higher timestamp
+  std::vector<ShownWrites> node_context;
   OwnerQuorums quorums = {};
   ParseMemo parsed = {};  // of a program in `value`
   VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, is_resp3,
@@ -107,8 +115,7 @@ struct KeyMutationReply {
   // The mutation is durable, but the partition version has changed, so this reply does not count
   // toward the write quorum (C12).
   bool has_version_changed = false;
-  // The owner rejected the mutation because it may lack writes of the key (D19). `context` then
-  // covers the writes that the mutation must observe.
+  // The owner rejected the mutation because it may lack writes of the key (D19).
   bool needs_read = false;
   std::string result;  // for a Redis write: the RESP-encoded replies to its commands
   // Not a result: the mutation needs further steps, and the coordinator should keep waiting.
@@ -118,8 +125,9 @@ struct KeyMutationReply {
   // With `needs_read` or a HomeRole, a vnode returns a rejected mutation to a coordinator on its
   // own node, which may have kept no copy.
   Box<KeyMutation> mutation;
+  std::vector<ShownWrites> required_writes;  // with `needs_read`: what the mutation must observe
   VORDB_FIELDS(KeyMutationReply, op, error, timestamp_ms, context, node, dot, has_version_changed,
-               needs_read, result, is_in_progress, is_repeated, mutation)
+               needs_read, result, is_in_progress, is_repeated, mutation, required_writes)
 };
 
 // Coordinator -> vnode: return the entries of one key or of a page of a set, or run a program that
@@ -181,11 +189,12 @@ struct KeyReadReply {
   std::string next = {};                        // see ClientReply; empty: last page
   std::vector<NodeNumber> missing_owners = {};  // with OwnerQuorums::wants_all
 
-  bool is_unverified = false;  // `state` is from an unverified copy of another owner (D25)
-  uint64_t loaded_bytes = 0;   // of the members read from disk, which max_bytes limits too
+  bool is_unverified = false;    // `state` is from an unverified copy of another owner (D25)
+  uint64_t loaded_bytes = 0;     // of the members read from disk, which max_bytes limits too
+  crdt::ReplicaId replica = {};  // the source of `state`
   VORDB_FIELDS(KeyReadReply, op, error, state, more, context, now_ms, node, base,
                has_version_changed, is_stale, required_bytes, result, next, missing_owners,
-               is_unverified, loaded_bytes)
+               is_unverified, loaded_bytes, replica)
 };
 
 // Coordinator -> vnode: list one page of a bucket's keys in this partition, in storage order.
@@ -342,9 +351,10 @@ struct Observation {
   uint16_t shard = 0;  // the coordinator's shard
   PlacementId placement;
   uint64_t key_hash = 0;
-  Hlc hlc;                   // for a register
-  crdt::VersionVector dots;  // for a set or counter
-  VORDB_FIELDS(Observation, op, shard, placement, key_hash, hlc, dots)
+  Hlc hlc;                                // for a register
+  crdt::VersionVector dots;               // for a set or counter
+  std::vector<crdt::ReplicaId> replicas;  // the sources of `dots`
+  VORDB_FIELDS(Observation, op, shard, placement, key_hash, hlc, dots, replicas)
 };
 
 // Coordinator -> membership: create, delete or flush (empty) a bucket.

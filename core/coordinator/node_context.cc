@@ -20,6 +20,19 @@ Observation* observation_of(RequestState& pending, const Turn& turn) {
   return &*quorum.observation;
 }
 
+void add_dot(Observation& observation, const crdt::Dot& dot, const crdt::ReplicaId& source) {
+  observation.dots.raise(dot);
+  if (std::ranges::count(observation.replicas, source) == 0) observation.replicas.push_back(source);
+}
+
+// Whether the responses reflect those of `writes` that belong to the key.
+bool are_included(const ShownWrites& writes, const ReadResponses& reads) {
+  const bool has_source_responded =
+      writes.replica.node != 0 &&
+      std::ranges::count(reads.responses, writes.replica, &OwnerResponse::replica) != 0;
+  return has_source_responded || reads.merged_token.past.covers(writes.token->past);
+}
+
 }  // namespace
 
 // It is not needed with a single member, if W + R > N makes mutations read a quorum first
@@ -33,23 +46,22 @@ bool try_plan_read_first(QuorumState& quorum, const KeyMutationReply& rejection)
   KeyMutation& mutation = quorum.write->mutation;
   if (!rejection.needs_read || !mutation.checks_node_context || mutation.has_read_first)
     return false;
-  absl::StatusOr<CausalToken> required = decode_token(rejection.context);
-  if (!required.ok()) return false;
-  quorum.reads.causal_context = std::make_shared<const CausalToken>(*std::move(required));
+  quorum.write->required_writes = rejection.required_writes;
   mutation.has_read_first = quorum.write->needs_read = quorum.reads.wants_all_replicas = true;
   quorum.responses_needed = 1;  // try_complete_read_first() decides when the responses suffice
   quorum.retry_round = 0;
   return true;
 }
 
-void NodeContextTracker::observe_entry(RequestState& pending, const crdt::Entry& entry) {
+void NodeContextTracker::observe_entry(RequestState& pending, const crdt::Entry& entry,
+                                       const crdt::ReplicaId& source) {
   Observation* observation = observation_of(pending, turn);
   if (!observation) return;
   // A later write supersedes a register by its timestamp, but other entries only by their dots.
   if (pending.has_single_entry()) {
     observation->hlc = std::max(observation->hlc, entry.highest_hlc());
   } else {
-    for (const crdt::LiveDot& live : entry.live) observation->dots.raise(live.dot);
+    for (const crdt::LiveDot& live : entry.live) add_dot(*observation, live.dot, source);
   }
 }
 
@@ -57,7 +69,8 @@ void NodeContextTracker::observe_mutation(RequestState& pending) {
   const QuorumState& quorum = *pending.quorum;
   Observation* observation = quorum.is_applied() ? observation_of(pending, turn) : nullptr;
   if (!observation) return;
-  if (!pending.has_single_entry()) return observation->dots.raise(quorum.write->dot);
+  if (!pending.has_single_entry())
+    return add_dot(*observation, quorum.write->dot, quorum.write->dot.replica);
   // Only the reply's causal context has the exact HLC timestamp.
   if (const absl::StatusOr<CausalToken> token = decode_token(quorum.reply.context); token.ok())
     observation->hlc = token->hlc;
@@ -66,15 +79,13 @@ void NodeContextTracker::observe_mutation(RequestState& pending) {
 void NodeContextTracker::abandon_read_first(OpId op) {
   QuorumState& quorum = quorum_of(op);
   quorum.write->needs_read = quorum.reads.wants_all_replicas = false;
-  quorum.write->mutation.node_context = std::move(quorum.reads.causal_context);
+  quorum.write->mutation.node_context = std::move(quorum.write->required_writes);
   Writer(*this).write(renew_id(op), WriteStep::kChooseOwner);
 }
 
 bool NodeContextTracker::try_complete_read_first(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
-  // `causal_context` holds the writes that the mutation must observe, and `merged_token` those that
-  // the responders have seen.
   const OwnerMask missing = quorum.sets.members & ~quorum.reads.responders;
   const OwnerMask awaited = missing & ~suspected_replicas(quorum.sets, turn);
   // A write that no replica has was lost with its disk, and need not be removed. Only a response
@@ -82,16 +93,18 @@ bool NodeContextTracker::try_complete_read_first(OpId op) {
   const bool has_all_replicas =
       missing == 0 && turn.site.is_only_site &&
       turn.configuration.partition(pending.placement).draining_owners.empty();
-  const bool is_covered =
-      has_all_replicas || quorum.reads.merged_token.past.covers(quorum.reads.causal_context->past);
+  std::vector<ShownWrites> lacking;
+  for (const ShownWrites& writes : quorum.write->required_writes) {
+    if (!has_all_replicas && !are_included(writes, quorum.reads)) lacking.push_back(writes);
+  }
   KeyMutation& mutation = quorum.write->mutation;
   // Only a removal without a client's causal token always needs those writes (D19).
   const bool is_removal = !mutation.causal_context && types::is_removal(mutation.operation);
-  if (is_covered || !is_removal) {
+  if (lacking.empty() || !is_removal) {
     // Wait for the remaining healthy owners, but only until the first retry.
     if ((awaited & ~quorum.tried_owners) != 0 && quorum.retry_round == 0) return false;
     // Other mutations need the missing writes only if their owner finds the key expired.
-    mutation.node_context = is_covered ? nullptr : quorum.reads.causal_context;
+    mutation.node_context = std::move(lacking);
     Reader(*this).merge_reads(op);
     return true;
   }

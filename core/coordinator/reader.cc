@@ -60,8 +60,8 @@ void add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply
                "a quorum must count each owner once (C14)");
   quorum.reads.responders |= from;
   if (reply.is_unverified) quorum.reads.copies |= from;
-  quorum.reads.responses.push_back(
-      OwnerResponse{from, std::move(reply.state), std::move(reply.base), reply.more});
+  quorum.reads.responses.push_back(OwnerResponse{from, std::move(reply.state),
+                                                 std::move(reply.base), reply.more, reply.replica});
   if (absl::StatusOr<CausalToken> causal_context = decode_token(reply.context);
       causal_context.ok()) {
     quorum.reads.merged_token.past.join(causal_context->past);
@@ -405,7 +405,7 @@ void Reader::handle_single_read(OpId op, KeyReadReply&& reply) {
   quorum.reply = build_reply(pending, state, reply.more, last_subkey(state));
   if (reply.node != 0 && reply.node != turn.node) {
     for (const KeyEntry& e : state.entries)
-      NodeContextTracker(*this).observe_entry(pending, *e.entry);
+      NodeContextTracker(*this).observe_entry(pending, *e.entry, reply.replica);
   }
   quorum.reply.context = std::move(reply.context);
   read(op, ReadStep::kReply);
@@ -547,8 +547,10 @@ bool Reader::try_complete_read(OpId op, const MergedResponses& merged) {
   const OwnerMask local = quorum.sets.bit(turn.node);
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
     if (!quorum.client_read.is_strict && (entry.holders & local) == 0) {
-      if (const crdt::Entry* shown = merged.state->find(entry.subkey))
-        NodeContextTracker(*this).observe_entry(pending, *shown);
+      if (const crdt::Entry* shown = merged.state->find(entry.subkey)) {
+        for (const OwnerResponse& response : quorum.reads.responses)
+          NodeContextTracker(*this).observe_entry(pending, *shown, response.replica);
+      }
     }
     if (!quorum.client_read.is_strict || quorum.sets.has_quorum(entry.holders, quorum.w)) continue;
     holders &= entry.holders;

@@ -3,7 +3,8 @@
 // none (D19, docs/internals/replication.md). Each shard keeps the part for its own partitions.
 //
 // To bound its size, it has one timestamp for all registers, and the sets and counters of a
-// placement share kSlots version vectors. Sharing can only make a context cover more writes.
+// placement share kSlots slots, each with a version vector per replica. Sharing can only make a
+// context cover more writes.
 #pragma once
 
 #include <cstdint>
@@ -28,13 +29,15 @@ class NodeContext {
 
  private:
   static constexpr uint64_t kSlots = 64;
+  // Every restart of an owner adds a replica ID. Above this many, a slot forgets the sources.
+  static constexpr size_t kMaxSources = 8;
   using Slot = std::pair<PlacementId, uint8_t>;
   static Slot slot_of(PlacementId placement, uint64_t key_hash) {
     return {placement, uint8_t((key_hash >> 32) % kSlots)};
   }
 
   Hlc hlc_;
-  std::map<Slot, crdt::VersionVector> dots_;
+  std::map<Slot, std::map<crdt::ReplicaId, crdt::VersionVector>> dots_;
   VORDB_FIELDS(NodeContext, hlc_, dots_)
 };
 

@@ -54,6 +54,25 @@ absl::Status decode_context(const std::string& from, std::shared_ptr<const Causa
   return absl::OkStatus();
 }
 
+using ShownWritesList = google::protobuf::RepeatedPtrField<pb::ShownWrites>;
+
+void encode_shown_writes(const std::vector<ShownWrites>& from, ShownWritesList* to) {
+  for (const ShownWrites& writes : from) {
+    pb::ShownWrites* item = to->Add();
+    to_pb(writes.replica, item->mutable_replica());
+    encode_context(writes.token.get(), item->mutable_token());
+  }
+}
+
+absl::Status decode_shown_writes(const ShownWritesList& from, std::vector<ShownWrites>* to) {
+  for (const pb::ShownWrites& item : from) {
+    absl::StatusOr<CausalToken> token = decode_token(item.token());
+    if (!token.ok()) return token.status();
+    to->push_back({from_pb(item.replica()), std::make_shared<CausalToken>(*std::move(token))});
+  }
+  return absl::OkStatus();
+}
+
 template <typename Reply>
 void encode_error(const std::optional<ClientError>& from, Reply* to) {
   if (!from) return;
@@ -123,7 +142,7 @@ void encode_body(const KeyMutation& from, pb::PeerMessage* out) {
   to->set_has_read_first(from.has_read_first);
   to->set_home_role(uint32_t(from.home_role));
   to->set_min_hlc(from.min_hlc.word);
-  encode_context(from.node_context.get(), to->mutable_node_context());
+  encode_shown_writes(from.node_context, to->mutable_node_context());
 }
 
 void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
@@ -138,6 +157,7 @@ void encode_body(const KeyMutationReply& from, pb::PeerMessage* out) {
   to->set_in_progress(from.is_in_progress);
   to->set_is_repeated(from.is_repeated);
   to->set_needs_read(from.needs_read);
+  encode_shown_writes(from.required_writes, to->mutable_required_writes());
 }
 
 void encode_body(const KeyRead& from, pb::PeerMessage* out) {
@@ -178,6 +198,7 @@ void encode_body(const KeyReadReply& from, pb::PeerMessage* out) {
   to->mutable_missing_owners()->Add(from.missing_owners.begin(), from.missing_owners.end());
   to->set_required_bytes(from.required_bytes);
   to->set_loaded_bytes(from.loaded_bytes);
+  if (from.replica.node != 0) to_pb(from.replica, to->mutable_replica());
   to->set_more(from.more);
   to->set_context(from.context);
   to->set_now_ms(from.now_ms);
@@ -310,7 +331,8 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
   to->has_read_first = from.has_read_first();
   to->home_role = HomeRole(from.home_role());
   to->min_hlc = Hlc{from.min_hlc()};
-  if (absl::Status status = decode_context(from.node_context(), &to->node_context); !status.ok())
+  if (absl::Status status = decode_shown_writes(from.node_context(), &to->node_context);
+      !status.ok())
     return status;
   return decode_context(from.context(), &to->causal_context);
 }
@@ -329,7 +351,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutationReply* to) {
   to->is_in_progress = from.in_progress();
   to->is_repeated = from.is_repeated();
   to->needs_read = from.needs_read();
-  return absl::OkStatus();
+  return decode_shown_writes(from.required_writes(), &to->required_writes);
 }
 
 absl::Status decode_body(const pb::PeerMessage& message, KeyRead* to) {
@@ -370,6 +392,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyReadReply* to) {
   to->missing_owners.assign(from.missing_owners().begin(), from.missing_owners().end());
   to->required_bytes = from.required_bytes();
   to->loaded_bytes = from.loaded_bytes();
+  to->replica = from_pb(from.replica());
   to->has_version_changed = from.moved();
   return decode_entries(from, &to->state);
 }

@@ -274,6 +274,25 @@ TEST_CASE("D19: a set that is too large to read is deleted by an owner that has 
   cluster.check_absent_after_healing(Operation::kSetMembers);
 }
 
+TEST_CASE("D19: the replica that has shown a large set deletes it despite a gap in its clock") {
+  Cluster cluster(4, 4096);
+  cluster.use_new_key(kDefaultSet);
+  const std::vector<size_t>& nodes = cluster.nodes;
+  cluster.isolate(nodes[2]);
+  cluster.execute(nodes[2], Operation::kSetAdd, "unseen");
+  cluster.drops = [](size_t, size_t, const pb::PeerMessage& m) { return m.has_gossip(); };
+  for (int i = 0; i < 40; ++i)
+    cluster.execute(nodes[2], Operation::kSetAdd, std::string(400, 'e') + std::to_string(i));
+  cluster.isolate(nodes[2]);
+  ClientRequest read = cluster.request(Operation::kSetMembers);
+  read.limit = 1;
+  REQUIRE(shows_data(cluster.execute(nodes[3], read)));
+  CHECK(cluster.execute(nodes[3], Operation::kDelete).kind == Kind::kOk);
+  cluster.heal();
+  CHECK(cluster.execute(nodes[3], Operation::kSetMembers).items ==
+        std::vector<std::string>{"unseen"});
+}
+
 TEST_CASE("D12, D19: a replica that has missed a renewal does not clear the key") {
   Cluster cluster;
   const BucketId bucket = cluster.create_expiring_sets();

@@ -79,6 +79,46 @@ TEST_CASE("S3: a context from another site is unavailable until its writes have 
   CHECK(c.run(1, read).value == "value");
 }
 
+TEST_CASE("S3, D19: a removal needs no other site while the replica that showed the data has it") {
+  for (const bool restores_backup : {false, true}) {
+    CAPTURE(restores_backup);
+    Sites c("abb");
+    const auto backup = c.disk(2).records();
+    ClientRequest increment = make_request(Operation::kCounterIncrement, "k");
+    increment.amount = 1;
+    const auto drop_data = [](size_t, size_t, const pb::PeerMessage& m) { return carries_data(m); };
+    c.link_filter = drop_data;
+    REQUIRE(c.succeeds(0, increment));
+    // Only node 2 receives the second increment, so its clock has a gap.
+    c.link_filter = [](size_t, size_t to, const pb::PeerMessage& m) {
+      return carries_data(m) && !(to == 2 && m.has_delta());
+    };
+    REQUIRE(c.succeeds(0, increment));
+    c.link_filter = drop_data;
+    ClientRequest read = make_request(Operation::kCounterValue, "k");
+    read.r = 2;
+    REQUIRE(c.run(1, read).counter == 2);
+    if (restores_backup) {
+      c.stop(2);
+      c.disk(2).records() = backup;
+      c.drop_wan_data();
+      REQUIRE(c.restart(2).ok());
+      c.run_for(40'000);
+      REQUIRE(c.run(1, read).kind == ClientReply::Kind::kNotFound);
+    }
+    c.cut_wan();
+    ClientRequest deletion = make_request(Operation::kDelete, "k");
+    deletion.bucket = c.configuration(1).bucket(kDefaultCounter)->config.name;
+    CHECK(c.succeeds(1, deletion) == !restores_backup);
+    c.heal();
+    for (const size_t node : {0, 1, 2}) {
+      const ClientReply reply = c.run(node, make_request(Operation::kCounterValue, "k"));
+      CHECK(reply.error.message == "");
+      CHECK(reply.counter == 2 * restores_backup);
+    }
+  }
+}
+
 TEST_CASE("S4: a join that is stuck in one site does not block one in another") {
   Sites c("aaab");
   c.write_keys(0);

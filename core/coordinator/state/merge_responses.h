@@ -32,7 +32,8 @@ struct OwnerResponse {
   // this range that is missing from its entry was removed or overwritten (D6).
   crdt::VersionVector base;
   bool more = false;  // whether `state` is one page of a set, and further pages follow
-  VORDB_FIELDS(OwnerResponse, owner, state, base, more)
+  crdt::ReplicaId replica = {};
+  VORDB_FIELDS(OwnerResponse, owner, state, base, more, replica)
 };
 
 struct MergedResponses {

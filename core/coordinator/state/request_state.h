@@ -61,8 +61,7 @@ struct ReadResponses {
   bool wants_all_replicas = false;  // whether the read waits for every reachable owner
   // The monotonic time at which that wait ends, or the one that `copies` have caused; 0: no wait.
   uint64_t all_replicas_until_us = 0;
-  // The writes that the result must include: those that the client or, for a mutation, its node has
-  // seen (D19). May be null.
+  // The writes that the client has seen, which the result of its read must include. May be null.
   std::shared_ptr<const CausalToken> causal_context;
   OwnerMask responders = 0;  // the owners that have an item in `responses`
   OwnerMask copies = 0;      // the owners known to be unverified copies of another one (D25)
@@ -113,8 +112,9 @@ struct WriteState {
   // - the entry exists, but `mutator` was not up to date for it, or
   // - the entry was already removed, but fewer than W owners had seen the removal.
   std::vector<std::string> write_back_always;
+  std::vector<ShownWrites> required_writes;  // what the read first must include (D19)
   VORDB_FIELDS(WriteState, mutation, needs_read, mutator, dot, mutation_holders, was_resent,
-               ignore_acks, write_back_if_no_op, write_back_always)
+               ignore_acks, write_back_if_no_op, write_back_always, required_writes)
 };
 
 // The progress of a request that may involve several owners. Reads and mutations share two

@@ -281,6 +281,7 @@ void Reader::send_reply(ReadTask& task, const std::shared_ptr<const KeyState>& s
   const uint64_t expiry_now_ms = read.now_ms == 0 ? 0 : reply.now_ms;
   if (read.program.empty()) {
     reply.state = state;
+    reply.replica = vnode.self;
     reply.context = make_causal_token(*state, expiry_now_ms, *task.token, may_be_newer);
     reply.base = std::move(task.base);
     reply.is_unverified = vnode.unverified_source(turn.options) != 0;

@@ -383,8 +383,10 @@ bool Writer::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
   if (!m.has_read_first && (may_be_renewed || is_stale_ || !vnode.status.can_serve_reads))
     return true;
   const bool is_removal = types::is_removal(m.operation) && !m.causal_context;
-  return (is_removal || may_be_renewed) && m.node_context &&
-         !vnode.has_applied(m.node_context->past);
+  return (is_removal || may_be_renewed) &&
+         std::ranges::any_of(m.node_context, [&](const ShownWrites& writes) {
+           return writes.replica != vnode.self && !vnode.has_applied(writes.token->past);
+         });
 }
 
 // ---- large and expired keys
@@ -519,14 +521,16 @@ TaskStatus Writer::repeat_result(KeyTask& task) {
 // coordinator's own replica has shown. A remote coordinator has added these already.
 TaskStatus Writer::request_read(KeyMutation&& mutation) {
   const bool is_local = mutation.from == 0;
-  crdt::VnodeClock required = is_local ? vnode.durable.exposed_dots() : crdt::VnodeClock();
-  if (mutation.node_context) required.join(mutation.node_context->past.clock());
   KeyMutationReply reply;
   reply.op = mutation.op;
   reply.error = rejected(ErrorCode::kUnavailable,
                          "the replica may not have received all writes of the key yet", "retry");
   reply.needs_read = true;
-  reply.context = encode_token(covering_token(vnode.id, std::move(required)));
+  reply.required_writes = mutation.node_context;
+  if (is_local) {
+    reply.required_writes.push_back({vnode.self, std::make_shared<CausalToken>(covering_token(
+                                                     vnode.id, vnode.durable.exposed_dots()))});
+  }
   Envelope envelope = to_coordinator(vnode.self.node, mutation, std::move(reply));
   // A local coordinator gets the mutation back for the retry.
   if (is_local)
