@@ -351,10 +351,10 @@ struct Observation {
   uint16_t shard = 0;  // the coordinator's shard
   PlacementId placement;
   uint64_t key_hash = 0;
-  Hlc hlc;                                // for a register
-  crdt::VersionVector dots;               // for a set or counter
-  std::vector<crdt::ReplicaId> replicas;  // the sources of `dots`
-  VORDB_FIELDS(Observation, op, shard, placement, key_hash, hlc, dots, replicas)
+  Hlc hlc;  // for a register
+  // For a set or counter, by the replica that has served them.
+  std::map<crdt::ReplicaId, crdt::VersionVector> dots;
+  VORDB_FIELDS(Observation, op, shard, placement, key_hash, hlc, dots)
 };
 
 // Coordinator -> membership: create, delete or flush (empty) a bucket.

@@ -20,9 +20,15 @@ Observation* observation_of(RequestState& pending, const Turn& turn) {
   return &*quorum.observation;
 }
 
-void add_dot(Observation& observation, const crdt::Dot& dot, const crdt::ReplicaId& source) {
-  observation.dots.raise(dot);
-  if (std::ranges::count(observation.replicas, source) == 0) observation.replicas.push_back(source);
+// Returns the first responder whose entry has the dot, or the unknown source.
+crdt::ReplicaId source_of(const crdt::Dot& dot, std::string_view subkey,
+                          const ReadResponses& reads) {
+  for (const OwnerResponse& response : reads.responses) {
+    const crdt::Entry* entry = response.state ? response.state->find(subkey) : nullptr;
+    if (entry && std::ranges::count(entry->live, dot, &crdt::LiveDot::dot) != 0)
+      return response.replica;
+  }
+  return {};
 }
 
 // Whether the responses reflect those of `writes` that belong to the key.
@@ -53,15 +59,18 @@ bool try_plan_read_first(QuorumState& quorum, const KeyMutationReply& rejection)
   return true;
 }
 
-void NodeContextTracker::observe_entry(RequestState& pending, const crdt::Entry& entry,
-                                       const crdt::ReplicaId& source) {
+void NodeContextTracker::observe_entry(RequestState& pending, std::string_view subkey,
+                                       const crdt::Entry& entry, const crdt::ReplicaId* source) {
   Observation* observation = observation_of(pending, turn);
   if (!observation) return;
   // A later write supersedes a register by its timestamp, but other entries only by their dots.
   if (pending.has_single_entry()) {
     observation->hlc = std::max(observation->hlc, entry.highest_hlc());
   } else {
-    for (const crdt::LiveDot& live : entry.live) add_dot(*observation, live.dot, source);
+    for (const crdt::LiveDot& live : entry.live) {
+      observation->dots[source ? *source : source_of(live.dot, subkey, pending.quorum->reads)]
+          .raise(live.dot);
+    }
   }
 }
 
@@ -70,7 +79,7 @@ void NodeContextTracker::observe_mutation(RequestState& pending) {
   Observation* observation = quorum.is_applied() ? observation_of(pending, turn) : nullptr;
   if (!observation) return;
   if (!pending.has_single_entry())
-    return add_dot(*observation, quorum.write->dot, quorum.write->dot.replica);
+    return observation->dots[quorum.write->dot.replica].raise(quorum.write->dot);
   // Only the reply's causal context has the exact HLC timestamp.
   if (const absl::StatusOr<CausalToken> token = decode_token(quorum.reply.context); token.ok())
     observation->hlc = token->hlc;

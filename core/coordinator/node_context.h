@@ -21,9 +21,9 @@ class NodeContextTracker : Component {
 
   // These two record in QuorumState::observation that the reply shows writes that the local replica
   // may lack: those of `entry`, or the request's own mutation, which another node has executed.
-  // A merged entry is recorded once for each `source` that has responded.
-  void observe_entry(RequestState& pending, const crdt::Entry& entry,
-                     const crdt::ReplicaId& source);
+  // `source` is the replica that has served the entry, or null if it is merged from the responses.
+  void observe_entry(RequestState& pending, std::string_view subkey, const crdt::Entry& entry,
+                     const crdt::ReplicaId* source);
   void observe_mutation(RequestState& pending);
   // Sends the mutation without the read, because the key is too large. If the mutation needs the
   // node context's writes, only an owner that already has them can then execute it.

@@ -405,7 +405,7 @@ void Reader::handle_single_read(OpId op, KeyReadReply&& reply) {
   quorum.reply = build_reply(pending, state, reply.more, last_subkey(state));
   if (reply.node != 0 && reply.node != turn.node) {
     for (const KeyEntry& e : state.entries)
-      NodeContextTracker(*this).observe_entry(pending, *e.entry, reply.replica);
+      NodeContextTracker(*this).observe_entry(pending, e.subkey, *e.entry, &reply.replica);
   }
   quorum.reply.context = std::move(reply.context);
   read(op, ReadStep::kReply);
@@ -547,10 +547,8 @@ bool Reader::try_complete_read(OpId op, const MergedResponses& merged) {
   const OwnerMask local = quorum.sets.bit(turn.node);
   for (const MergedResponses::EntryHolders& entry : merged.entries) {
     if (!quorum.client_read.is_strict && (entry.holders & local) == 0) {
-      if (const crdt::Entry* shown = merged.state->find(entry.subkey)) {
-        for (const OwnerResponse& response : quorum.reads.responses)
-          NodeContextTracker(*this).observe_entry(pending, *shown, response.replica);
-      }
+      if (const crdt::Entry* shown = merged.state->find(entry.subkey))
+        NodeContextTracker(*this).observe_entry(pending, entry.subkey, *shown, /*source=*/nullptr);
     }
     if (!quorum.client_read.is_strict || quorum.sets.has_quorum(entry.holders, quorum.w)) continue;
     holders &= entry.holders;

@@ -3,22 +3,26 @@
 #include <algorithm>
 #include <memory>
 
-#include "core/base/assert.h"
 #include "core/storage/causal_token.h"
 
 namespace vordb {
 
 void NodeContext::add(const Observation& observation) {
   hlc_ = std::max(hlc_, observation.hlc);
-  if (observation.dots.empty()) return;
-  VORDB_ASSERT(!observation.replicas.empty(), "observed writes must have a source (D19)");
-  auto& sources = dots_[slot_of(observation.placement, observation.key_hash)];
-  for (const crdt::ReplicaId& replica : observation.replicas)
-    sources[replica].join(observation.dots);
-  if (sources.size() <= kMaxSources) return;
-  crdt::VersionVector all;
-  for (const auto& [replica, dots] : sources) all.join(dots);
-  sources = {{crdt::ReplicaId(), std::move(all)}};
+  for (const auto& [replica, dots] : observation.dots) {
+    std::vector<Source>& sources = sources_[slot_of(observation.placement, observation.key_hash)];
+    if (const auto known = std::ranges::find(sources, replica, &Source::replica);
+        known != sources.end()) {
+      std::rotate(known, known + 1, sources.end());
+    } else {
+      sources.push_back({replica, {}});
+    }
+    sources.back().dots.join(dots);
+    if (sources.size() <= kMaxSources) continue;
+    sources[0].replica = {};
+    sources[0].dots.join(sources[1].dots);
+    sources.erase(sources.begin() + 1);
+  }
 }
 
 void NodeContext::attach(KeyMutation& mutation, const vnode::Vnode* local, bool is_remote) {
@@ -32,14 +36,14 @@ void NodeContext::attach(KeyMutation& mutation, const vnode::Vnode* local, bool 
                                                   mutation.placement, std::move(dots)))});
   };
   if (includes_local) require(local->self(), local->state().durable.exposed_dots());
-  const auto slot = dots_.find(slot_of(mutation.placement, mutation.key_hash));
-  if (slot == dots_.end()) return;
+  const auto slot = sources_.find(slot_of(mutation.placement, mutation.key_hash));
+  if (slot == sources_.end()) return;
   for (auto& [replica, dots] : slot->second) {
     if (local) dots.remove_covered(local->durable_clock().base());
     require(replica, crdt::VnodeClock(dots));
   }
-  std::erase_if(slot->second, [](const auto& source) { return source.second.empty(); });
-  if (slot->second.empty()) dots_.erase(slot);
+  std::erase_if(slot->second, [](const Source& source) { return source.dots.empty(); });
+  if (slot->second.empty()) sources_.erase(slot);
 }
 
 }  // namespace vordb

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <utility>
+#include <vector>
 
 #include "core/api/messages.h"
 #include "core/base/fields.h"
@@ -29,16 +30,22 @@ class NodeContext {
 
  private:
   static constexpr uint64_t kSlots = 64;
-  // Every restart of an owner adds a replica ID. Above this many, a slot forgets the sources.
-  static constexpr size_t kMaxSources = 8;
+  // Every restart of an owner adds a source. Above this many, the least recently used ones merge
+  // into an unknown source.
+  static constexpr size_t kMaxSources = 16;
+  struct Source {
+    crdt::ReplicaId replica;
+    crdt::VersionVector dots;
+    VORDB_FIELDS(Source, replica, dots)
+  };
   using Slot = std::pair<PlacementId, uint8_t>;
   static Slot slot_of(PlacementId placement, uint64_t key_hash) {
     return {placement, uint8_t((key_hash >> 32) % kSlots)};
   }
 
   Hlc hlc_;
-  std::map<Slot, std::map<crdt::ReplicaId, crdt::VersionVector>> dots_;
-  VORDB_FIELDS(NodeContext, hlc_, dots_)
+  std::map<Slot, std::vector<Source>> sources_;  // least recently used first
+  VORDB_FIELDS(NodeContext, hlc_, sources_)
 };
 
 }  // namespace vordb

@@ -280,12 +280,18 @@ TEST_CASE("D19: the replica that has shown a large set deletes it despite a gap 
   const std::vector<size_t>& nodes = cluster.nodes;
   cluster.isolate(nodes[2]);
   cluster.execute(nodes[2], Operation::kSetAdd, "unseen");
-  cluster.drops = [](size_t, size_t, const pb::PeerMessage& m) { return m.has_gossip(); };
-  for (int i = 0; i < 40; ++i)
-    cluster.execute(nodes[2], Operation::kSetAdd, std::string(400, 'e') + std::to_string(i));
-  cluster.isolate(nodes[2]);
+  cluster.drops = [&](size_t, size_t to, const pb::PeerMessage& m) {
+    return m.has_gossip() || (m.has_delta() && to != nodes[0]);
+  };
+  for (int i = 0; i < 200; ++i)
+    cluster.execute(nodes[2], Operation::kSetAdd, std::string(2000, 'e') + std::to_string(i));
+  cluster.drops = [&](size_t from, size_t to, const pb::PeerMessage& m) {
+    return from == nodes[2] || to == nodes[2] || m.has_gossip() || m.has_push();
+  };
   ClientRequest read = cluster.request(Operation::kSetMembers);
+  REQUIRE(cluster.execute(nodes[0], read).error.code == ErrorCode::kTooLarge);
   read.limit = 1;
+  read.r = 2;  // the second responder lacks the set, and must not count as a source
   REQUIRE(shows_data(cluster.execute(nodes[3], read)));
   CHECK(cluster.execute(nodes[3], Operation::kDelete).kind == Kind::kOk);
   cluster.heal();
