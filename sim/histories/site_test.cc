@@ -134,6 +134,28 @@ TEST_CASE("S4: a join that is stuck in one site does not block one in another") 
   CHECK(c.present_keys(5) == kKeys);
 }
 
+TEST_CASE("D9: a site that has missed a join does not seal the new member's writes as lost") {
+  Sites c("baa");
+  c.cut_wan();
+  c.add('a');
+  c.run_for(20'000);
+  c.write_keys(3);
+  // The deltas name the new member's dots in their base, but its admission does not arrive.
+  c.link_filter = [](size_t from, size_t to, const pb::PeerMessage& m) {
+    return to == 0 && (from == 3 || !(m.has_delta() || m.has_announcement()));
+  };
+  c.run_for(3'000);
+  for (int key = 0; key < kKeys; ++key) {
+    ClientRequest addition = make_request(Operation::kSetAdd, std::to_string(key));
+    addition.elements = {"x"};
+    REQUIRE(c.succeeds(1, addition));
+  }
+  c.run_for(5'000);
+  REQUIRE(c.configuration(0).member(4) == nullptr);
+  c.heal();
+  CHECK(c.present_keys(0) == kKeys);
+}
+
 TEST_CASE("S5: a site without data does not report keys as absent") {
   Sites c("aaa");
   c.write_keys(0);

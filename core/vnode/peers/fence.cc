@@ -32,7 +32,7 @@ bool Fence::join(const Fence& other) {
 
 bool Fence::covers_members(const Fence& other, const Configuration& configuration) const {
   return std::all_of(other.rows_.begin(), other.rows_.end(), [&](const auto& row) {
-    if (!configuration.is_member(row.first)) return true;
+    if (is_removed(row.second, configuration)) return true;
     const ReplicaId* mine = latest(row.first);
     return mine && *mine == row.second;
   });
@@ -42,8 +42,12 @@ bool Fence::agrees_with(const Fence& other, const Configuration& configuration) 
   return covers_members(other, configuration) && other.covers_members(*this, configuration);
 }
 
+bool is_removed(const ReplicaId& id, const Configuration& configuration) {
+  return !configuration.is_member(id.node) && id.incarnation <= configuration.epoch;
+}
+
 bool is_retired(const ReplicaId& id, const Fence& fence, const Configuration& configuration) {
-  return !configuration.is_member(id.node) || fence.is_retired(id);
+  return is_removed(id, configuration) || fence.is_retired(id);
 }
 
 }  // namespace vordb::vnode

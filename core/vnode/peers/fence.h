@@ -37,8 +37,11 @@ class Fence {
   VORDB_FIELDS(Fence, rows_)
 };
 
-// Whether messages from this replica must be rejected, because its node has a newer generation or
-// is not a cluster member.
+// Whether the replica's node is no longer a cluster member. False for a node that a later
+// configuration has admitted, whose dots can arrive before that configuration does.
+bool is_removed(const crdt::ReplicaId& id, const Configuration& configuration);
+
+// Whether the replica issues no more dots, because its node has a newer generation or was removed.
 bool is_retired(const crdt::ReplicaId& id, const Fence& fence, const Configuration& configuration);
 
 }  // namespace vordb::vnode

@@ -11,7 +11,7 @@ namespace {
 
 // All IDs of a removed node are retired, so its bound is the highest possible ID.
 ReplicaId first_unsealed(const ReplicaId& latest, const Configuration& configuration) {
-  const bool removed = !configuration.is_member(latest.node);
+  const bool removed = is_removed(latest, configuration);
   return removed ? ReplicaId{latest.node, UINT64_MAX, UINT64_MAX} : latest;
 }
 
