@@ -689,6 +689,14 @@ void World::change_disk(uint32_t machine, const SimRecordStore* backup) {
   disk_oracle_.reset_node(machine);
   faults_->set_disk_corrupt(machine, false, now_us_);
   disk_changed_us_ = last_membership_change_us_ = now_us_;
+  // A site without data adopts the time of the sites that it copies from (S12).
+  const bool site_has_data = std::ranges::any_of(machines_in_service(), [&](uint32_t other) {
+    return site_of(other) == site_of(machine) &&
+           machines_[other].node->disk().records().size() != 0;
+  });
+  if (!site_has_data && fault_history_.sites_with_wrong_time != 0 &&
+      now_us_ <= wrong_time_until_us_)
+    fault_history_.sites_with_wrong_time |= 1u << site_of(machine);
 }
 
 // The phases of a run, the conditions for advancing between them, and the periodic checks.
