@@ -330,6 +330,27 @@ TEST_CASE("H12: a key fails while its home has a deleted member, until a scrub r
   CHECK(c.redis(0, "SISMEMBER key revived") == ":0\r\n");
 }
 
+TEST_CASE("H12: a lagging owner delays a read by only a part of a short timeout") {
+  Sites c("");
+  c.options.read_quorum_timeout_ms = 400;
+  for (const char site : {'a', 'a'}) c.add(site);
+  c.run_for(20'000);
+  c.create_bucket({.name = "redis-0",
+                   .type = BucketType::kRedis,
+                   .replication_n = 3,
+                   .write_quorum = 1,
+                   .read_quorum = 2});
+  c.redis(0, "SADD key removed kept");
+  c.run_for(3'000);
+  c.drop_filter = carries_data;
+  c.redis(0, "SREM key removed");
+  const size_t home = home_of(c, "key");
+  tamper(c, home, "nothing");  // empties its cache
+  const uint64_t start_ms = c.now_ms();
+  CHECK(c.redis(home, "SMEMBERS key") == "*1\r\n$4\r\nkept\r\n");
+  CHECK(c.now_ms() - start_ms < 200);
+}
+
 TEST_CASE("H12: the loss of a record on another owner fails no command") {
   Sites c("aaa");
   c.create_database(/*quorum=*/2);
