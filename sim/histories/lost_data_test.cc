@@ -91,6 +91,22 @@ TEST_CASE("H11: a fenced database with one replica serves all keys after the los
     CHECK(c.redis(0, "INCR " + std::to_string(key)) == ":1\r\n");
 }
 
+TEST_CASE("D18: a replica catches up although one peer announces data that it never sends") {
+  for (const size_t silent : {1, 2}) {
+    CAPTURE(silent);
+    Sites c("aaa");
+    c.link_filter = [](size_t, size_t to, const pb::PeerMessage& m) {
+      return to == 0 && carries_data(m);
+    };
+    for (int i = 0; i < 20; ++i) c.write_keys(1);
+    c.link_filter = [&](size_t from, size_t to, const pb::PeerMessage& m) {
+      return from == silent && to == 0 && carries_data(m);
+    };
+    c.run_for(30'000);
+    CHECK(entries_of(c, 0).size() == entries_of(c, 1).size());
+  }
+}
+
 TEST_CASE("D23: the partial copies of a lost partition are merged") {
   Sites c("a");
   for (int key = 0; key < 2000; ++key)

@@ -114,8 +114,18 @@ void CatchUp::advance() {
     state_.announcements_.schedule_ack(session.source);
     session = {Phase::kQueued, session.source, next_deadline_us(session.source), {}};
   }
-  if (now_us >= session.deadline_us && session.phase == Phase::kRequested)
+  if (now_us >= session.deadline_us && session.phase == Phase::kRequested) {
     record_transfer_latency(session.source, session.requested_us);
+    // The next announcement would choose the source, and may always be that of the silent one.
+    std::vector<NodeNumber> others = vnode.roles.peers;
+    std::rotate(others.begin(), std::ranges::find(others, session.source), others.end());
+    const auto next = std::ranges::find_if(others, [&](NodeNumber peer) {
+      return peer != session.source && turn.is_available(peer) && source_view(peer);
+    });
+    stop();
+    if (next == others.end()) return;
+    session = {Phase::kQueued, *next, next_deadline_us(*next), {}};
+  }
   if (now_us >= session.deadline_us ||
       (session.phase != Phase::kMerging && !source_view(session.source))) {
     return stop();
