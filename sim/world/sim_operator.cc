@@ -924,7 +924,9 @@ bool SimOperator::begin_clone() {
   const uint32_t machine = pick(kind, candidates);
   const uint32_t spare = pick(kind, in_site(machine, MachineRole::kSpare));
   const std::optional<Backup>& backup = machines_[machine].backup;
-  const bool is_old = backup && choice_stream(kind).chance(Decision::kCloneFromBackup, 500'000);
+  // The backup of a cluster's only member knows no peer that could detect it.
+  const bool is_old = backup && choice_stream(kind).chance(Decision::kCloneFromBackup, 500'000) &&
+                      backup->configuration && backup->configuration->members.size() > 1;
   const SimRecordStore copy = is_old ? backup->records : host_.machine(machine).disk().copy();
   host_.trace_operator((is_old ? "an older clone of the disk of " : "a clone of the disk of ") +
                        machine_name(machine) + " is started on " + machine_name(spare));
