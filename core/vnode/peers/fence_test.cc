@@ -27,6 +27,7 @@ namespace {
 
 Configuration members(std::initializer_list<NodeNumber> nodes) {
   Configuration configuration;
+  configuration.epoch = 16;  // the incarnation of the tests' replicas
   for (const NodeNumber node : nodes) {
     Member member;
     member.node = node;
@@ -82,6 +83,18 @@ TEST_CASE("fence: replicas of non-members are retired") {
   const Configuration configuration = members({1});
   CHECK(!is_retired({1, 16, 1}, Fence{}, configuration));
   CHECK(is_retired({2, 16, 1}, Fence{}, configuration));
+}
+
+TEST_CASE("fence: a node that a later epoch has admitted counts as a member") {
+  const Configuration configuration = members({1});
+  const ReplicaId joined{2, configuration.epoch + 1, 1};
+  Fence fence;
+  fence.raise(joined);
+  CHECK(!is_retired(joined, fence, configuration));
+  CHECK(!Fence().agrees_with(fence, configuration));
+  SealTracker seals;
+  seals.mark_all_sealed(fence, configuration);
+  CHECK(seals.sealed_below().at(2) == joined);
 }
 
 TEST_CASE("seals: without_voids() removes the dots that a seal added to the clock") {

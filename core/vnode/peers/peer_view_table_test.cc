@@ -35,6 +35,7 @@ constexpr uint64_t kPartitionVersion = 20;
 // Node 1 and two other owners, all with the same fence.
 struct Fixture {
   Fixture() {
+    configuration.epoch = 16;  // the incarnation of the replicas
     for (const NodeNumber node : {1, 2, 3}) {
       Member member;
       member.node = node;
