@@ -25,8 +25,7 @@ crdt::ReplicaId source_of(const crdt::Dot& dot, std::string_view subkey,
                           const ReadResponses& reads) {
   for (const OwnerResponse& response : reads.responses) {
     const crdt::Entry* entry = response.state ? response.state->find(subkey) : nullptr;
-    if (entry && std::ranges::count(entry->live, dot, &crdt::LiveDot::dot) != 0)
-      return response.replica;
+    if (entry && entry->find(dot)) return response.replica;
   }
   return {};
 }
