@@ -54,6 +54,10 @@ struct NodeOptions {
   uint64_t max_quorum_timeout_us() const {
     return 1000 * std::max(read_quorum_timeout_ms, write_quorum_timeout_ms);
   }
+  // The shorter of the two timeouts. A wait that serves both reads and writes must fit into it.
+  uint64_t min_quorum_timeout_us() const {
+    return 1000 * std::min(read_quorum_timeout_ms, write_quorum_timeout_ms);
+  }
   // A node that has not run for this long may have been suspected.
   uint64_t pause_us() const { return 3 * std::max(heartbeat_us(), kTickMs * 1000); }
   VORDB_FIELDS(NodeOptions, node_id, address, site, zone, features, seed_nodes, initial_members,

@@ -126,9 +126,8 @@ bool Liveness::try_acquire_update_permit(NodeNumber to, const Context& ctx) {
 void Liveness::update_own_health(std::vector<NodeNumber> offline_nodes, Context& ctx) {
   const uint64_t now_us = ctx.now_us();
   const DiskBacklog backlog = ctx.env.disk.backlog();
-  const uint64_t timeout_ms =
-      std::min(ctx.options().write_quorum_timeout_ms, ctx.options().read_quorum_timeout_ms);
-  if (backlog.is_stalled() || backlog.age_us >= timeout_ms * 1000 / kSlowDiskDivisor)
+  const uint64_t timeout_us = ctx.options().min_quorum_timeout_us();
+  if (backlog.is_stalled() || backlog.age_us >= timeout_us / kSlowDiskDivisor)
     slow_until_us_ = now_us + kSlowDiskPenaltyUs;
   HealthReport health{backlog.is_stalled(), now_us < slow_until_us_, {}};
   health.is_stopping = ctx.node.is_stopping();

@@ -31,8 +31,7 @@ std::vector<ClientRequest> ConcurrencyControl::tick(size_t in_flight, const Turn
   retry_budget_.refill(turn.env.knobs.coordinator.retries_per_tick);
   // Keeps a high uncontended latency from raising the target to the timeouts. The target's floor
   // and the time on distant links are applied afterwards, and may exceed this value.
-  const uint64_t max_target_us =
-      std::min(options.read_quorum_timeout_ms, options.write_quorum_timeout_ms) * 1000 / 3;
+  const uint64_t max_target_us = options.min_quorum_timeout_us() / 3;
   stats_.limit.adjust(options.max_requests_in_flight, in_flight - exempt_count_ + queue_.size(),
                       max_target_us, now_us);
   update_limit(turn);

@@ -57,8 +57,7 @@ std::optional<ClientError> HomeBarrier::check_home() {
   if (waited_us < turn.env.knobs.vnode.home_wait_us + 3 * distance_us) return home_not_ready();
   if (lacks_only_unavailable_peers())
     return is_reconnecting() ? std::optional(home_not_ready()) : std::nullopt;
-  const uint64_t timeout_us =
-      1000 * std::min(turn.options.write_quorum_timeout_ms, turn.options.read_quorum_timeout_ms);
+  const uint64_t timeout_us = turn.options.min_quorum_timeout_us();
   if (barrier.is_planned && waited_us < timeout_us / 2) return home_not_ready();
   barrier.has_redirected = true;
   turn.env.mark(Mark::kHomeRefersCommand);

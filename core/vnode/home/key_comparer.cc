@@ -223,8 +223,7 @@ void KeyComparer::count_votes(Comparison& comparison) {
   }
   bool is_complete = !has_suspects;
   // A new partition version repeats the request and this wait, and both must fit in its timeout.
-  const uint64_t timeout_us =
-      1000 * std::min(turn.options.read_quorum_timeout_ms, turn.options.write_quorum_timeout_ms);
+  const uint64_t timeout_us = turn.options.min_quorum_timeout_us();
   uint64_t wait_us = std::min(turn.env.knobs.vnode.comparison_wait_us, timeout_us / 6);
   for (const NodeNumber node : std::span(vnode.roles.receivers).first(vnode.roles.site_receivers)) {
     is_complete &= comparison.peers.contains(node) || !turn.is_available(node);
