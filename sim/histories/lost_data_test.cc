@@ -92,15 +92,20 @@ TEST_CASE("H11: a fenced database with one replica serves all keys after the los
 }
 
 TEST_CASE("D18: a replica catches up although one peer announces data that it never sends") {
-  for (const size_t silent : {1, 2}) {
-    CAPTURE(silent);
-    Sites c("aaa");
+  struct Case {
+    std::string layout;
+    size_t silent;
+  };
+  for (const Case& test : {Case{"aaa", 1}, Case{"aaa", 2}, Case{"aab", 1}}) {
+    CAPTURE(test.layout);
+    CAPTURE(test.silent);
+    Sites c(test.layout);
     c.link_filter = [](size_t, size_t to, const pb::PeerMessage& m) {
       return to == 0 && carries_data(m);
     };
     for (int i = 0; i < 20; ++i) c.write_keys(1);
     c.link_filter = [&](size_t from, size_t to, const pb::PeerMessage& m) {
-      return from == silent && to == 0 && carries_data(m);
+      return from == test.silent && to == 0 && carries_data(m);
     };
     c.run_for(30'000);
     CHECK(entries_of(c, 0).size() == entries_of(c, 1).size());

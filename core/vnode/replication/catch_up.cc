@@ -19,8 +19,17 @@ const PeerView* CatchUp::source_view(NodeNumber peer) const {
       vnode.is_erased() || awaits_snapshot_ || contains(turn.blocked_peers, peer))
     return nullptr;
   const PeerView* view = vnode.peers.find_current(peer, vnode.peer_context(turn.configuration));
-  if (!view || !view->is_complete || vnode.clock.covers(view->clock)) return nullptr;
-  return contains(vnode.roles.site_peers, peer) || !has_site_source() ? view : nullptr;
+  return view && view->is_complete && !vnode.clock.covers(view->clock) ? view : nullptr;
+}
+
+std::optional<NodeNumber> CatchUp::find_next_source(NodeNumber silent) const {
+  for (std::vector<NodeNumber> peers : {vnode.roles.site_peers, vnode.roles.peers}) {
+    std::rotate(peers.begin(), std::ranges::find(peers, silent), peers.end());
+    for (const NodeNumber peer : peers) {
+      if (peer != silent && turn.is_available(peer) && source_view(peer)) return peer;
+    }
+  }
+  return std::nullopt;
 }
 
 bool CatchUp::has_site_source() const {
@@ -54,7 +63,8 @@ bool CatchUp::try_acquire_slot(NodeNumber source, uint64_t deadline_us) {
 void CatchUp::maybe_queue(NodeNumber peer, bool is_first) {
   CatchUpState& state = state_.catch_up_;
   const PeerView* view = source_view(peer);
-  if (!view) {
+  const bool is_in_site = contains(vnode.roles.site_peers, peer);
+  if (!view || (!is_in_site && has_site_source())) {
     state.first_missing.erase(peer);
     return;
   }
@@ -74,7 +84,6 @@ void CatchUp::maybe_queue(NodeNumber peer, bool is_first) {
                    lost.count_missing(vnode.clock) > turn.env.knobs.vnode.catch_up_threshold ||
                    turn.env.buggify(VnodeFaultPoint::kStartCatchUpEarly);
   // Requests may wait for the writes of this site, so those come first (S9).
-  const bool is_in_site = contains(vnode.roles.site_peers, peer);
   const bool is_fetching_in_site = state_.is_catching_up_from(vnode.roles.site_peers);
   const bool starts = due && (!state.is_active() || (is_in_site && !is_fetching_in_site));
   // The peer that announced last is the most likely to be up when a slot becomes free.
@@ -117,13 +126,9 @@ void CatchUp::advance() {
   if (now_us >= session.deadline_us && session.phase == Phase::kRequested) {
     record_transfer_latency(session.source, session.requested_us);
     // The next announcement would choose the source, and may always be that of the silent one.
-    std::vector<NodeNumber> others = vnode.roles.peers;
-    std::rotate(others.begin(), std::ranges::find(others, session.source), others.end());
-    const auto next = std::ranges::find_if(others, [&](NodeNumber peer) {
-      return peer != session.source && turn.is_available(peer) && source_view(peer);
-    });
+    const std::optional<NodeNumber> next = find_next_source(session.source);
     stop();
-    if (next == others.end()) return;
+    if (!next) return;
     session = {Phase::kQueued, *next, next_deadline_us(*next), {}};
   }
   if (now_us >= session.deadline_us ||

@@ -9,6 +9,8 @@
 // requests a batch, merges it, and is queued again.
 #pragma once
 
+#include <optional>
+
 #include "core/vnode/common/component.h"
 #include "core/vnode/replication/replication_state.h"
 
@@ -32,6 +34,8 @@ class CatchUp : Component {
  private:
   // Returns the peer's reported state if the peer can supply missing mutations, otherwise null.
   const PeerView* source_view(NodeNumber peer) const;
+  // Returns the source to try after a timeout: the next one in this site, or else in another.
+  std::optional<NodeNumber> find_next_source(NodeNumber silent) const;
   // Whether a peer in this site can supply a large backlog, which spares the link between sites.
   bool has_site_source() const;
   bool try_acquire_slot(NodeNumber source, uint64_t deadline_us);
