@@ -43,8 +43,9 @@ bool StabilityTracker::try_seal() {
   if (!views) return false;
   VersionVector highest;
   const auto raise = [&](const ReplicaId& id, uint64_t counter) {
+    // A member whose admission is not known here may be an owner already.
     const bool is_lost = !vnode.status.is_complete && id.node != vnode.self.node &&
-                         !contains(vnode.roles.peers, id.node);
+                         configuration.is_member(id.node) && !contains(vnode.roles.peers, id.node);
     if (is_lost || is_retired(id, fence, configuration)) highest.raise(id, counter);
   };
   const auto raise_clock = [&](const VnodeClock& clock) {
