@@ -27,7 +27,7 @@ void BucketRequests::serve_bucket_query(const AdmittedRequest& request) {
   } else {
     const Bucket* bucket = turn.configuration.bucket(target_bucket_name(request));
     if (!bucket) {
-      return reject(request, bucket_not_found());
+      return reject(request, bucket_not_found(target_bucket_name(request)));
     }
     reply.buckets.push_back(bucket->config);
   }
@@ -49,7 +49,8 @@ void BucketRequests::change_bucket(AdmittedRequest&& request) {
   }
   if (request.operation == Operation::kRedisOpen) {
     // Only numbered databases are created by their first write.
-    if (redis::database_number(request.bucket) < 0) return reject(request, bucket_not_found());
+    if (redis::database_number(request.bucket) < 0)
+      return reject(request, bucket_not_found(request.bucket));
     const Bucket* database = turn.configuration.unopened_database(request.bucket);
     if (database) request.config = database->config;
     // If the only Paxos acceptor is down, as in a cluster of two, the database cannot be opened

@@ -74,7 +74,7 @@ void add_other_sites(ListingState& listing, const std::vector<NodeNumber>& unsyn
 
 void KeyLister::list_keys(AdmittedRequest&& request) {
   const Bucket* bucket = named_bucket(request, turn.configuration);
-  if (std::optional<ClientError> error = check_bucket(bucket, turn))
+  if (std::optional<ClientError> error = check_bucket(bucket, request.bucket, turn))
     return reject(request, *std::move(error));
   if (std::optional<ClientError> error = check_type(request, *bucket))
     return reject(request, *std::move(error));

@@ -112,7 +112,7 @@ LockRequest KeyRequests::locks_for(const ClientRequest& request) const {
 
 void KeyRequests::access_key(AdmittedRequest&& request) {
   const Bucket* bucket = bucket_of(request, turn);
-  if (std::optional<ClientError> error = check_bucket(bucket, turn))
+  if (std::optional<ClientError> error = check_bucket(bucket, request.bucket, turn))
     return reject(request, *std::move(error));
   // kGet reads a key of any native type.
   if (request.operation == Operation::kGet) request.operation = row_of(bucket->config.type).read;

@@ -1,5 +1,6 @@
 #include "core/coordinator/validation.h"
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "core/cluster/access/authorization.h"
 #include "core/cluster/config/acceptors.h"
@@ -28,16 +29,19 @@ Permission basic_permission(const ClientRequest& request) {
 
 }  // namespace
 
-ClientError bucket_not_found() {
-  return rejected(ErrorCode::kBucketNotFound, "bucket not found",
-                  "create the bucket first, or check its name");
+ClientError bucket_not_found(std::string_view name) {
+  return rejected(
+      ErrorCode::kBucketNotFound, "bucket not found",
+      absl::StrCat("create the bucket '", absl::CHexEscape(std::string(name.substr(0, 64))),
+                   "' first, or check its name"));
 }
 
 // Without a majority of the Paxos acceptors, this node may have missed that an operator has created
 // the database with higher quorums than the default. That cannot happen if several members share a
 // single acceptor, as in a cluster of two, where such a creation needs all members (H9).
-std::optional<ClientError> check_bucket(const Bucket* bucket, const Turn& turn) {
-  if (!bucket) return bucket_not_found();
+std::optional<ClientError> check_bucket(const Bucket* bucket, std::string_view name,
+                                        const Turn& turn) {
+  if (!bucket) return bucket_not_found(name);
   const Configuration& configuration = turn.configuration;
   if (!bucket->is_redis() || !configuration.unopened_databases.contains(bucket->id) ||
       cluster::has_single_acceptor(configuration) ||

@@ -16,11 +16,12 @@
 
 namespace vordb::coordinator {
 
-ClientError bucket_not_found();
+ClientError bucket_not_found(std::string_view name);
 // Returns an error if `bucket` is null, or is an unopened Redis database whose creation this node
 // may have missed. Databases 0 to 15 have reserved IDs, and are *unopened* until their first write
 // or an operator creates them (H9).
-std::optional<ClientError> check_bucket(const Bucket* bucket, const Turn& turn);
+std::optional<ClientError> check_bucket(const Bucket* bucket, std::string_view name,
+                                        const Turn& turn);
 
 // Returns the name of the bucket that any kind of request names: create_bucket has it in `config`,
 // and the others in `bucket`. It is empty if the request names none, or uses a default bucket.

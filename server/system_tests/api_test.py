@@ -117,7 +117,7 @@ class OpenApiTest(SystemTest):
         self.call("put", path, {"value": ""}, bucket="orswot", key="k", status=400)
         self.call("get", path, bucket="lww", key="k", r=2, status=503)
         self.call("delete", "/buckets/{bucket}", bucket="lww")
-        self.call("get", path, bucket="lww", key="k", status=404)
+        self.assertIn("'lww'", self.call("get", path, bucket="lww", key="k", status=404).json()["hint"])
 
     def check_users(self):
         self.call("post", "/admin/users/create", {"name": "u", "secret_sha256": "a" * 64})
