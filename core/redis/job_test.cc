@@ -37,6 +37,7 @@ class Host final : public SessionHost {
     return std::exchange(reply_, {});
   }
   void disconnect() { session_.disconnect(); }
+  void drain() { session_.drain(); }
 
  private:
   void submit(uint32_t tag, ClientRequest&& request) override {
@@ -82,6 +83,8 @@ TEST_CASE("redis job: reads that are shed behind those of the same command are s
   const std::string expected = host.call(mget);
   REQUIRE(expected.starts_with("*5"));
   host.capacity = 2;
+  CHECK(host.call(mget) == expected);
+  host.drain();
   CHECK(host.call(mget) == expected);
   host.capacity = 0;
   CHECK(host.call(mget).starts_with("-CLUSTERDOWN the node is overloaded"));
