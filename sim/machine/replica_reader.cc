@@ -7,25 +7,49 @@
 
 namespace vordb::sim {
 
-std::optional<std::map<PlacementId, crdt::VnodeClock>> journaled_dots(const SimDiskImage& disk) {
+namespace {
+
+// Returns false at the first corrupt record.
+template <typename Visit>
+bool for_each_journal_entry(const SimDiskImage& disk, const Visit& visit) {
   const SimRecordStore::RecordSet& records = disk.records().family(kMetaFamily);
   const std::string end = vnode::journals_end();
-  std::map<PlacementId, crdt::VnodeClock> dots;
   pb::JournalRecord record;
   for (auto at = records.lower_bound(vnode::journals_begin());
        at != records.end() && (*at)->key < end; ++at) {
     if ((*at)->corruption != RecordCorruption::kNone ||
         !decode_record((*at)->key, (*at)->value, &record).ok())
-      return std::nullopt;
-    for (const pb::JournalEntry& entry : record.entries()) {
-      crdt::VnodeClock& clock = dots[{uint8_t(entry.replication_n()), uint16_t(entry.partition())}];
-      if (entry.has_dot()) {
-        clock.add(from_pb(entry.dot()));
-      } else {
-        clock = {};
-      }
-    }
+      return false;
+    for (const pb::JournalEntry& entry : record.entries())
+      visit(PlacementId{uint8_t(entry.replication_n()), uint16_t(entry.partition())}, entry);
   }
+  return true;
+}
+
+std::vector<const SimRecord*> table_records(const SimRecordStore& records, PlacementId id,
+                                            vnode::Table table) {
+  const SimRecordStore::RecordSet& family =
+      records.family(vnode::data_family(id, records.family_count() - 1));
+  const std::string end = vnode::table_end(id, table);
+  std::vector<const SimRecord*> found;
+  for (auto at = family.lower_bound(vnode::table_begin(id, table));
+       at != family.end() && (*at)->key < end; ++at)
+    found.push_back(at->get());
+  return found;
+}
+
+}  // namespace
+
+std::optional<std::map<PlacementId, crdt::VnodeClock>> journaled_dots(const SimDiskImage& disk) {
+  std::map<PlacementId, crdt::VnodeClock> dots;
+  const auto add = [&](PlacementId id, const pb::JournalEntry& entry) {
+    if (entry.has_dot()) {
+      dots[id].add(from_pb(entry.dot()));
+    } else {
+      dots[id] = {};
+    }
+  };
+  if (!for_each_journal_entry(disk, add)) return std::nullopt;
   return dots;
 }
 
@@ -47,15 +71,30 @@ std::map<PlacementId, crdt::VnodeClock> stored_clocks(const SimDiskImage& disk) 
   return clocks;
 }
 
+std::map<crdt::Dot, std::pair<BucketId, std::string>> logged_keys(const SimDiskImage& disk,
+                                                                  PlacementId id) {
+  std::map<crdt::Dot, std::pair<BucketId, std::string>> keys;
+  pb::DotRecord logged;
+  const auto add = [&](const crdt::Dot& dot) {
+    if (!logged.is_void()) keys[dot] = {logged.bucket_id(), logged.key()};
+  };
+  for_each_journal_entry(disk, [&](PlacementId owner, const pb::JournalEntry& entry) {
+    if (owner != id) return;
+    if (!entry.has_dot()) return keys.clear();
+    if (logged.ParseFromString(entry.record())) add(from_pb(entry.dot()));
+  });
+  for (const SimRecord* record : table_records(disk.records(), id, vnode::Table::kDots)) {
+    crdt::Dot dot;
+    if (record->corruption == RecordCorruption::kNone &&
+        vnode::parse_dot_name(record->key.substr(vnode::kTablePrefixBytes), &dot) &&
+        decode_record(record->key, record->value, &logged).ok())
+      add(dot);
+  }
+  return keys;
+}
+
 std::vector<const SimRecord*> stored_entries(const SimRecordStore& records, PlacementId id) {
-  const SimRecordStore::RecordSet& family =
-      records.family(vnode::data_family(id, records.family_count() - 1));
-  const std::string end = vnode::table_end(id, vnode::Table::kEntries);
-  std::vector<const SimRecord*> entries;
-  for (auto at = family.lower_bound(vnode::table_begin(id, vnode::Table::kEntries));
-       at != family.end() && (*at)->key < end; ++at)
-    entries.push_back(at->get());
-  return entries;
+  return table_records(records, id, vnode::Table::kEntries);
 }
 
 }  // namespace vordb::sim

@@ -3,6 +3,8 @@
 
 #include <map>
 #include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "core/base/ids.h"
@@ -17,6 +19,11 @@ std::optional<std::map<PlacementId, crdt::VnodeClock>> journaled_dots(const SimD
 
 // Returns the durable clock of each vnode that has not been dropped, and whose state is readable.
 std::map<PlacementId, crdt::VnodeClock> stored_clocks(const SimDiskImage& disk);
+
+// Returns the bucket and the key of each readable mutation in a vnode's dot log and in the
+// journals.
+std::map<crdt::Dot, std::pair<BucketId, std::string>> logged_keys(const SimDiskImage& disk,
+                                                                  PlacementId id);
 
 // Returns the records of a vnode's entries in key order. They are valid until the disk changes.
 std::vector<const SimRecord*> stored_entries(const SimRecordStore& records, PlacementId id);

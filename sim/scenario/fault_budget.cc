@@ -124,6 +124,10 @@ std::vector<StoredKey> find_lost_keys(const SimDiskImage& lost, const Configurat
   std::vector<std::map<PlacementId, crdt::VnodeClock>> clocks;
   for (const SimDiskImage* disk : survivors) clocks.push_back(stored_clocks(*disk));
   std::set<StoredKey> keys;
+  const auto add = [&](BucketId id, std::string_view key) {
+    if (const Bucket* bucket = configuration.bucket(id))
+      keys.insert({bucket->config.name, std::string(key)});
+  };
   for (const auto& [id, clock] : stored_clocks(lost)) {
     std::vector<StoredReplica> others;
     for (size_t i = 0; i < survivors.size(); ++i) {
@@ -137,8 +141,14 @@ std::vector<StoredKey> find_lost_keys(const SimDiskImage& lost, const Configurat
     for (const std::string_view entry : find_lost_entries(replica, others)) {
       vnode::EntryName name;
       vnode::parse_entry_name(entry, &name);
-      if (const Bucket* bucket = configuration.bucket(name.bucket))
-        keys.insert({bucket->config.name, std::string(name.key)});
+      add(name.bucket, name.key);
+    }
+    // A write and its removal leave no entry, but the write may still be in flight to a survivor.
+    std::map<std::pair<BucketId, std::string>, int> lost_dots;
+    for (const auto& row : logged_keys(lost, id)) {
+      const auto has_dot = [&](const auto& other) { return other.clock.contains(row.first); };
+      if (std::ranges::none_of(others, has_dot) && ++lost_dots[row.second] == 2)
+        add(row.second.first, row.second.second);
     }
   }
   return {keys.begin(), keys.end()};
