@@ -222,10 +222,9 @@ bool PermanentFaultInjector::must_succeed(const Call& call, const Configuration&
     return false;
   if (std::max(call.w, call.r) > owners.size()) return false;
   // A context may cover a write that only a faulty replica has.
-  if (!call.context.empty()) {
-    return !configuration.has_several_sites() &&
-           has_healthy_quorum(owners, owners.size(), sent_at_us);
-  }
+  if (!call.context.empty() &&
+      (configuration.has_several_sites() || !has_healthy_quorum(owners, owners.size(), sent_at_us)))
+    return false;
   // So may the writes that the node has shown, which these mutations must observe (D19).
   const bool must_observe = config.type != BucketType::kLww && call.is_mutation() &&
                             (config.ttl_seconds > 0 || call.operation == Operation::kDelete ||
