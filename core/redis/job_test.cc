@@ -84,10 +84,11 @@ TEST_CASE("redis job: reads that are shed behind those of the same command are s
   REQUIRE(expected.starts_with("*5"));
   host.capacity = 2;
   CHECK(host.call(mget) == expected);
-  host.drain();
-  CHECK(host.call(mget) == expected);
   host.capacity = 0;
   CHECK(host.call(mget).starts_with("-CLUSTERDOWN the node is overloaded"));
+  host.capacity = 2;
+  host.drain();
+  CHECK(host.call(mget) == expected);
 }
 
 TEST_CASE("redis job: a blocking pop reads all its keys, but does not resend a rejected pop") {
