@@ -110,7 +110,13 @@ void Dispatcher::poll_gate() {
   std::vector<NodeNumber> sources;
   gate().comparer().poll();
   execute(gate().advance());
-  execute(gate().poll(sources));
+  std::vector<GatedRequest> uncovered = gate().poll(sources);
+  if (vnode.roles.is_owner) {
+    execute(std::move(uncovered));
+  } else {
+    for (const GatedRequest& task : uncovered)
+      writer().reject_as_former_owner(*std::get<Box<KeyTask>>(task));
+  }
   if (vnode.is_erased() || !vnode.durable.status.is_activated) return;
   for (const NodeNumber source : sources) announcer().request_catch_up(source);
 }

@@ -1,6 +1,7 @@
 // The failures that the rules in docs/internals/sites.md prevent.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <deque>
 #include <string>
 #include <utility>
@@ -154,6 +155,26 @@ TEST_CASE("D9: a site that has missed a join does not seal the new member's writ
   REQUIRE(c.configuration(0).member(4) == nullptr);
   c.heal();
   CHECK(c.present_keys(0) == kKeys);
+}
+
+TEST_CASE("H7: a former owner returns the mutations that were waiting for its quorum") {
+  Sites c("");
+  c.options.write_quorum_timeout_ms = 60'000;
+  for (const char site : {'a', 'a', 'a'}) c.add(site);
+  c.run_for(20'000);
+  c.create_database(/*quorum=*/2);
+  for (int key = 0; key < kKeys; ++key) c.redis(0, "INCR " + std::to_string(key));
+  c.drop_filter = [](const pb::PeerMessage& m) { return m.home_status().for_quorum(); };
+  std::vector<ClientId> clients;
+  for (int key = 0; key < kKeys; ++key)
+    clients.push_back(c.submit(0, Sites::redis_request("INCR " + std::to_string(key))));
+  for (const char site : {'a', 'a'}) c.add(site);
+  c.run_for(5'000);
+  c.drop_filter = nullptr;
+  c.run_for(10'000);
+  CHECK(std::ranges::count_if(clients, [&](ClientId client) {
+          return c.reply(client) && c.reply(client)->value == ":2\r\n";
+        }) == kKeys);
 }
 
 TEST_CASE("S5: a site without data does not report keys as absent") {

@@ -354,7 +354,9 @@ std::vector<GatedRequest> QuorumGate::poll(std::vector<NodeNumber>& sources) {
     std::erase_if(queue, [&](auto& item) {
       const auto* task = std::get_if<Box<KeyTask>>(&item.second);
       if (!task) return item.first.since_us + timeout_us < now_us;
-      if (std::get<MutateTask>((*task)->action).deadline_us >= now_us) return false;
+      // A former owner receives no more writes, so it may never cover the responses.
+      if (std::get<MutateTask>((*task)->action).deadline_us >= now_us && vnode.roles.is_owner)
+        return false;
       expired.push_back(std::move(item.second));
       return true;
     });

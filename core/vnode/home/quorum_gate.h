@@ -121,7 +121,8 @@ class QuorumGate : Component {
   // Sends the probes of this turn.
   void flush();
   // Repeats the probes if nothing has progressed, and drops reads and replies that have timed out.
-  // Returns the mutations that have, and adds to `sources` the owners whose dots this vnode lacks.
+  // Returns the mutations that have, or all if this vnode is no longer an owner; those are not
+  // covered. Adds to `sources` the owners whose dots this vnode lacks.
   std::vector<GatedRequest> poll(std::vector<NodeNumber>& sources);
   // Call before and after the roles change to those of a new partition version.
   void update_settled_dots();

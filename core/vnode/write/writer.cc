@@ -230,6 +230,11 @@ bool Writer::try_admit(KeyTask& task) {
   return true;
 }
 
+void Writer::reject_as_former_owner(const KeyTask& task) {
+  const MutateTask& mutate = std::get<MutateTask>(task.action);
+  if (!mutate.is_duplicate) reject(mutate, not_owner());
+}
+
 std::optional<ClientError> Writer::admission_error(const KeyMutation& mutation, FreeSpace space) {
   // Epoch 0 means that the vnode has no configuration yet.
   if (vnode.roles.epoch == 0 || !vnode.roles.is_owner || vnode.is_erased()) return not_owner();

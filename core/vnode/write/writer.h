@@ -44,6 +44,8 @@ class Writer : Component {
   static KeyTask make_task(KeyMutation&& mutation);
   // Runs a task from make_task() until it ends or has to wait. A waiting task is passed in again.
   TaskStatus write(KeyTask& task, TaskInput input);
+  // Ends an admitted task that has not begun, so that its coordinator turns to a current owner.
+  void reject_as_former_owner(const KeyTask& task);
   // Sends the reply to a mutation that has become durable.
   void send_reply(Waiter&& waiter);
 
