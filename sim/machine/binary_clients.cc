@@ -183,15 +183,19 @@ void BinaryClients::finish_frame(Connection& connection, std::string_view respon
     host_.on_response(connection.client, response, has_exited);
 }
 
-// A node closes a connection when it stops, or when the secret has been revoked. It first responds
-// to all requests that it has begun.
+// A node closes a connection when it stops, when the secret has been revoked, or to free its slot
+// before the login. It first responds to all requests that it has begun.
 void BinaryClients::on_end(Connection& connection) {
   connection.has_ended = true;
   connection.last_used_us = now_us_;
   if (connection.start_id != machine_.start_id()) return;
+  const bool awaits_login =
+      !connection.frames.empty() && connection.frames.front().request_id == kLoginRequestId;
+  const ErrorCode code = machine_.is_stopping() ? ErrorCode::kNotReady
+                         : awaits_login         ? ErrorCode::kUnavailable
+                                                : ErrorCode::kUnauthenticated;
   const ClientError error = connection.close_reason.value_or(
-      ClientError{machine_.is_stopping() ? ErrorCode::kNotReady : ErrorCode::kUnauthenticated,
-                  Outcome::kRejected, "the node closed the connection", ""});
+      ClientError{code, Outcome::kRejected, "the node closed the connection", ""});
   while (!connection.frames.empty()) {
     const Frame& frame = connection.frames.front();
     if (frame.is_submitted && !frame.is_answered) {
