@@ -271,7 +271,15 @@ bool SimOperator::begin_join(const std::vector<uint32_t>& candidates) {
     return true;
   }
   const bool is_settled = host_.is_settled() && !has_lost_disk_;
-  const bool by_seeds = choice_stream(FaultKind::kJoin).chance(Decision::kJoinViaSeeds, 500'000);
+  // Without seeds, it would bootstrap a cluster, which a node that has it as a seed could join.
+  const std::vector<uint32_t> joined = members();
+  const bool is_seed = std::ranges::any_of(machines_in_service(), [&](uint32_t other) {
+    return !has_machine(joined, other) &&
+           std::ranges::count(host_.machine(other).options().seed_nodes,
+                              host_.machine(machine).options().address) != 0;
+  });
+  const bool by_seeds =
+      choice_stream(FaultKind::kJoin).chance(Decision::kJoinViaSeeds, 500'000) || is_seed;
   host_.machine(machine).set_seeds(by_seeds ? addresses_except(machine)
                                             : std::vector<std::string>{});
   host_.schedule_boot(
