@@ -188,8 +188,10 @@ TEST_CASE("the key balance counts each key once") {
 
 TEST_CASE("all named runs measure a real node without an error" * doctest::test_suite("long")) {
   TempDir dir;
-  NodeProcess node(dir.path() + "/data", {"--durability", "buffered", "--write_quorum_timeout_ms",
-                                          std::to_string(5000 * kTimeoutScale)});
+  NodeProcess node(dir.path() + "/data",
+                   {"--durability", "buffered", "--write_quorum_timeout_ms",
+                    std::to_string(5000 * kTimeoutScale), "--read_quorum_timeout_ms",
+                    std::to_string(3000 * kTimeoutScale)});
   node.start();
   const ProgramResult result = run_program(
       "vordb-bench", {"all", "load", "--json", "--protocol", "both", "--seconds", "0.05", "--keys",

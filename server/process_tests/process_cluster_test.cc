@@ -69,6 +69,8 @@ TEST_CASE("three nodes: kill -9 of one node or all nodes under load loses no ack
     cluster.node(number).wait();
     // The node uses its stored configuration and serves before its peers have restarted.
     cluster.start(number);
+    REQUIRE(poll_until(kConvergenceTimeoutMs,
+                       [&] { return cluster.node(number).http("GET", "/readyz").status == 200; }));
     require_ok(cluster.node(number), "PUT", fmt::format("/kv/alone{}", number), R"({"value":"v"})");
   }
   cluster.wait_until_stable({1, 2, 3});
