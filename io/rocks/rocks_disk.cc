@@ -3,6 +3,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/base/dynamic_annotations.h"
 #include "core/base/assert.h"
 #include "io/rocks/read_failures.h"
 #include "io/rocks/read_pool.h"
@@ -19,6 +20,17 @@ namespace {
 
 rocksdb::Slice slice(std::string_view bytes) { return rocksdb::Slice(bytes.data(), bytes.size()); }
 
+// A read may build a memtable's cache of range tombstones, which a writer frees through an atomic
+// reference count. ThreadSanitizer does not see that count, and the library has no symbols for a
+// suppression, so the allocations of this call are not tracked.
+template <typename Call>
+auto call_untracked(const Call& call) {
+  ABSL_ANNOTATE_IGNORE_WRITES_BEGIN();
+  auto result = call();
+  ABSL_ANNOTATE_IGNORE_WRITES_END();
+  return result;
+}
+
 // A large value is returned as an event even if it is in memory. The requests for its key that
 // arrive meanwhile then share the read, instead of each copying the value on the shard's thread.
 bool is_large(const ReadResult& result) {
@@ -29,7 +41,8 @@ rocksdb::Status read_point(rocksdb::DB& db, const rocksdb::ReadOptions& options,
                            rocksdb::ColumnFamilyHandle* family, const ReadRequest& request,
                            ReadResult& result) {
   rocksdb::PinnableSlice value;
-  rocksdb::Status status = db.Get(options, family, slice(request.begin), &value);
+  rocksdb::Status status =
+      call_untracked([&] { return db.Get(options, family, slice(request.begin), &value); });
   if (status.IsNotFound()) return rocksdb::Status::OK();
   // Older versions report a table that is not open as an empty value (upstream pull request 12443).
   if (rocksdb_older_than(9, 1) && options.read_tier == rocksdb::kBlockCacheTier && status.ok() &&
@@ -55,7 +68,8 @@ rocksdb::Status find_dropped_error(rocksdb::DB& db, rocksdb::ReadOptions options
                                    const ReadRequest& request) {
   options.ignore_range_deletions = true;
   options.fill_cache = false;
-  const std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options, family));
+  const std::unique_ptr<rocksdb::Iterator> it(
+      call_untracked([&] { return db.NewIterator(options, family); }));
   for (seek_first(*it, request); it->Valid();) step(*it, request);
   if (!it->status().ok()) return it->status();
   return rocksdb::Status::IOError("a table block could not be read during a scan");
@@ -70,7 +84,8 @@ rocksdb::Status read_range(rocksdb::DB& db, const rocksdb::ReadOptions& base,
   options.iterate_upper_bound = &end;
   if (request.is_reverse) options.iterate_lower_bound = &begin;
   const ReadFailureDetector detector;
-  const std::unique_ptr<rocksdb::Iterator> it(db.NewIterator(options, family));
+  const std::unique_ptr<rocksdb::Iterator> it(
+      call_untracked([&] { return db.NewIterator(options, family); }));
   uint64_t bytes = 0;
   for (seek_first(*it, request); it->Valid(); step(*it, request)) {
     if (result.records.size() >= request.limit_records || bytes >= request.limit_bytes) {
