@@ -166,6 +166,7 @@ TEST_CASE("H7: a former owner returns the mutations that were waiting for its qu
   for (int key = 0; key < kKeys; ++key) c.redis(0, "INCR " + std::to_string(key));
   c.drop_filter = [](const pb::PeerMessage& m) { return m.home_status().for_quorum(); };
   std::vector<ClientId> clients;
+  clients.reserve(kKeys);
   for (int key = 0; key < kKeys; ++key)
     clients.push_back(c.submit(0, Sites::redis_request("INCR " + std::to_string(key))));
   for (const char site : {'a', 'a'}) c.add(site);
