@@ -12,21 +12,27 @@ std::vector<SiteLag> site_lags(const Configuration& configuration, NodeNumber se
     if (site == configuration.site_of(self)) continue;
     SiteLag lag{configuration.sites[site]};
     uint64_t silence_ms = UINT64_MAX;
+    uint64_t last_lag_ms = 0;  // behind the member that has sent the site's last message
     for (const NodeNumber node : configuration.site_members(site)) {
       const auto seen = first.peers.find(node);
       if (seen == first.peers.end()) continue;
-      silence_ms = std::min(silence_ms, seen->second.silence_ms);
+      const auto peer = peers.find(node);
+      const uint64_t lag_ms = peer == peers.end() ? 0 : peer->second.lag_ms;
+      if (seen->second.silence_ms < silence_ms) {
+        silence_ms = seen->second.silence_ms;
+        last_lag_ms = lag_ms;
+      }
       // The other members of the site have the writes of one that has failed.
       if (contains(first.unresponsive_members, node)) continue;
       if (!lag.is_reachable || seen->second.round_trip_us < lag.round_trip_us)
         lag.round_trip_us = seen->second.round_trip_us;
       lag.is_reachable = true;
       lag.reverse_lag_ms = std::max(lag.reverse_lag_ms, seen->second.reverse_lag_ms);
-      if (const auto peer = peers.find(node); peer != peers.end())
-        lag.lag_ms = std::max(lag.lag_ms, peer->second.lag_ms);
+      lag.lag_ms = std::max(lag.lag_ms, lag_ms);
     }
     if (silence_ms == UINT64_MAX) continue;
-    if (!lag.is_reachable) lag.lag_ms = silence_ms;
+    // A saturated link often falls silent when the node is already far behind.
+    if (!lag.is_reachable) lag.lag_ms = std::max(silence_ms, last_lag_ms);
     lags.push_back(std::move(lag));
   }
   return lags;

@@ -15,7 +15,7 @@ struct SiteLag {
   std::string site;
   bool is_reachable = false;  // some member of the site sends messages
   // The node has all writes that the site had this long ago; 0: it keeps up. For an unreachable
-  // site, this is the time since its last message.
+  // site, this is at least the time since its last message.
   uint64_t lag_ms = 0;
   uint64_t round_trip_us = 0;   // the shortest one; 0 if it is unknown or below 10 ms
   uint64_t reverse_lag_ms = 0;  // how far the site is behind this node

@@ -114,7 +114,7 @@ void append_site_families(const NodeStats& node, std::vector<MetricFamily>* fami
   MetricFamily lag = family(
       "vordb_site_lag_seconds",
       "This node has all writes that the other site had this many seconds ago; 0 if it keeps "
-      "up. For an unreachable site, the time since its last message.",
+      "up. For an unreachable site, at least the time since its last message.",
       MetricType::Gauge);
   MetricFamily round_trip = family(
       "vordb_site_round_trip_seconds",

@@ -63,7 +63,7 @@ class SitesTest(SystemTest):
             self.assertEqual(node.request("POST", "/set/s/add", {"element": node.name}).status, 200)
         wait_until("the isolation is reported", lambda: east[0].metric("vordb_site_up") == 0)
         self.assertGreater(east[0].metric("vordb_site_lag_seconds"), 1)
-        self.assertIn("has not heard from site west", east[0].cli("check", status=None))
+        self.assertIn("cannot reach site west", east[0].cli("check", status=None))
         self.assertEqual(west[0].request("GET", "/readyz?max_lag_seconds=1").status, 200)
         self.assertIn("west1", east[0].cli("dump", "-o", self.directory / "partial", status=7))
         self.assertIn("Nothing has been deleted", east[0].cli("load", complete, "--replace", "--yes", status=3))

@@ -437,11 +437,10 @@ class HealthEvaluator {
       if (is_stale_site(link.from.site)) continue;  // the network is not the cause
       if (!link.from.is_reachable) {
         warn("replicas", "",
-             fmt::format("Site {} has not heard from site {} for {} s.", link.site, link.from.site,
-                         link.from.lag_ms / 1000),
+             fmt::format("Site {} cannot reach site {}, and is {} s behind it.", link.site,
+                         link.from.site, link.from.lag_ms / 1000),
              "Check the network between them. Logs and tombstones grow until the site returns. If "
-             "it "
-             "is lost permanently, see docs/operations/sites.md.");
+             "it is lost permanently, see docs/operations/sites.md.");
       } else if (link.from.lag_ms > kMaxLagMs) {
         warn("replicas", "",
              fmt::format("Site {} is {} s behind site {}.", link.site, link.from.lag_ms / 1000,
