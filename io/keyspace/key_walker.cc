@@ -14,6 +14,7 @@
 #include "core/types/redis/data/key_view.h"
 #include "io/net/steady_time.h"
 #include "io/rocks/rocks_store.h"
+#include "io/rocks/untracked_call.h"
 
 namespace vordb::io {
 namespace {
@@ -82,8 +83,9 @@ void KeyWalker::walk(uint64_t max_key_entries, absl::FunctionRef<bool(const KeyS
   rocksdb::ReadOptions options;
   options.iterate_upper_bound = &upper_bound;
   options.fill_cache = false;
-  const std::unique_ptr<rocksdb::Iterator> it(store_.db().NewIterator(
-      options, store_.family(vnode::data_family(placement_, store_.column_families()))));
+  auto* const family = store_.family(vnode::data_family(placement_, store_.column_families()));
+  const std::unique_ptr<rocksdb::Iterator> it(
+      call_untracked([&] { return store_.db().NewIterator(options, family); }));
   vnode::EntryName name;
   const auto has_entry = [&] {
     return it->Valid() && vnode::parse_entry_name(

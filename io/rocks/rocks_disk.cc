@@ -3,12 +3,12 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/base/dynamic_annotations.h"
 #include "core/base/assert.h"
 #include "io/rocks/read_failures.h"
 #include "io/rocks/read_pool.h"
 #include "io/rocks/rocks_options.h"
 #include "io/rocks/space_reclaimer.h"
+#include "io/rocks/untracked_call.h"
 #include "rocksdb/db.h"
 #include "rocksdb/perf_context.h"
 #include "rocksdb/perf_level.h"
@@ -19,17 +19,6 @@ namespace vordb::io {
 namespace {
 
 rocksdb::Slice slice(std::string_view bytes) { return rocksdb::Slice(bytes.data(), bytes.size()); }
-
-// A read may build a memtable's cache of range tombstones, which a writer frees through an atomic
-// reference count. ThreadSanitizer does not see that count, and the library has no symbols for a
-// suppression, so the allocations of this call are not tracked.
-template <typename Call>
-auto call_untracked(const Call& call) {
-  ABSL_ANNOTATE_IGNORE_WRITES_BEGIN();
-  auto result = call();
-  ABSL_ANNOTATE_IGNORE_WRITES_END();
-  return result;
-}
 
 // A large value is returned as an event even if it is in memory. The requests for its key that
 // arrive meanwhile then share the read, instead of each copying the value on the shard's thread.
