@@ -75,6 +75,16 @@ bool detects_damage(const Configuration& configuration, const StoredKey& key,
          is_covered && config.ttl_seconds == 0;
 }
 
+// Whether some partition has no owner in the node's site yet.
+bool is_site_being_filled(const SimNode& node) {
+  const Configuration* configuration = node.shards()[0].configuration().get();
+  if (!configuration) return false;
+  const SiteId site = configuration->site_named(node.options().site);
+  return std::ranges::any_of(configuration->partitions, [&](const Partition& partition) {
+    return site < partition.sites.size() && partition.sites[site].owners.empty();
+  });
+}
+
 }  // namespace
 
 // ---- Lost disks
@@ -395,7 +405,8 @@ void World::track_wrong_clocks() {
     const bool is_wrong = machines_[machine].wrong_clock_us >= since_us;
     majorities[site_of(machine)] += is_wrong ? -1 : 1;
     affected_sites |= uint32_t(is_wrong) << site_of(machine);
-    if (node(machine).is_up() && machines_[machine].last_boot_us < since_us)
+    if (node(machine).is_up() && machines_[machine].last_boot_us < since_us &&
+        !is_site_being_filled(node(machine)))
       running_sites |= 1u << site_of(machine);
   }
   const bool is_disturbed =
@@ -405,7 +416,7 @@ void World::track_wrong_clocks() {
     if (is_disturbed || majorities[site] <= 0)
       fault_history_.sites_with_wrong_time |= affected_sites & 1u << site;
   }
-  // A site whose nodes have all restarted has no time of its own, and follows the majority (S12).
+  // A site that lacks data, or whose nodes have all restarted, follows the other sites (S12).
   if (affected_sites != 0 && fault_history_.sites_with_wrong_time != 0)
     fault_history_.sites_with_wrong_time |= ~running_sites & ((1u << majorities.size()) - 1);
   if (affected_sites != 0)
