@@ -55,6 +55,21 @@ bool awaits_reachable_owner(const RequestState& pending, const Turn& turn) {
          turn.env.clock.monotonic_us() < quorum.reads.all_replicas_until_us;
 }
 
+bool has_idempotency_key(const QuorumState& quorum) {
+  return quorum.write && !quorum.write->mutation.request_token.empty();
+}
+
+// No other owner can execute a mutation with an idempotency key (D17), so the read must include
+// this one. It might otherwise build on a record that it has lost (D24).
+bool awaits_idempotency_owner(const QuorumState& quorum, const Turn& turn) {
+  if (!has_idempotency_key(quorum)) return false;
+  const OwnerMask done =
+      quorum.reads.responders | quorum.tried_owners | suspected_replicas(quorum.sets, turn);
+  const NodeNumber owner =
+      turn.configuration.idempotency_owner(quorum.read.placement, turn.site.id);
+  return (quorum.sets.bit(owner) & quorum.sets.members & ~done) != 0;
+}
+
 void add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply) {
   VORDB_ASSERT(std::has_single_bit(from) && (quorum.reads.responders & from) == 0,
                "a quorum must count each owner once (C14)");
@@ -197,7 +212,9 @@ void Reader::retry(OpId op) {
     // The owner is late. Try the next one, or settle for the stale response that is already here.
     return quorum.reads.responses.empty() ? read_next_replica(op) : merge_reads(op);
   }
-  if (quorum.reads.all_replicas_until_us != 0 && try_merge_reads(op)) return;
+  // The wait for a replica may have ended, because of a timeout or a suspicion.
+  const bool may_wait = quorum.reads.all_replicas_until_us != 0 || has_idempotency_key(quorum);
+  if (may_wait && try_merge_reads(op)) return;
   // All replicas have responded, but the responses were insufficient. Read them again, because
   // they may have received more data since.
   if ((quorum.sets.members & ~quorum.reads.responders) == 0) return begin_quorum_read(renew_id(op));
@@ -455,9 +472,11 @@ void Reader::handle_quorum_read(OpId op, KeyReadReply&& reply) {
       return fail(op, *reply.error);
     }
     quorum.error = *std::move(reply.error);
+    const bool was_waiting = awaits_idempotency_owner(quorum, turn);
     quorum.tried_owners |= bit;  // it would probably reject a mutation too
-    // An error adds no response, so it can only end the wait for all replicas.
-    if (quorum.reads.all_replicas_until_us == 0) return;
+    const bool ends_wait = was_waiting && !awaits_idempotency_owner(quorum, turn);
+    // An error adds no response, so it can only end the wait for this replica or for all.
+    if (quorum.reads.all_replicas_until_us == 0 && !ends_wait) return;
   } else {
     add_read_response(quorum, bit, std::move(reply));
   }
@@ -472,6 +491,7 @@ bool Reader::try_merge_reads(OpId op) {
   // A read first, which is still running here, has its own rule for when the responses suffice.
   if (quorum.write && quorum.write->mutation.has_read_first)
     return NodeContextTracker(*this).try_complete_read_first(op);
+  if (awaits_idempotency_owner(quorum, turn)) return false;
   // A copy may repeat the corruption of its source, so the other owners get a chance to contradict.
   const bool asks_others = quorum.reads.copies != 0 && quorum.responses_needed > 1 &&
                            quorum.reads.all_replicas_until_us == 0;

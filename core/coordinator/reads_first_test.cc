@@ -24,6 +24,20 @@ const crdt::Dot kDot1 = Harness::dot(1, 1), kDot2 = Harness::dot(2, 1);
 constexpr uint64_t kNoOp = 0;  // the sequence number of a mutation without a dot
 const std::string kX = crdt::element_subkey("x");
 
+// Nodes 2 and 3 respond with the same value.
+void respond_from_others(Harness& harness) {
+  harness.respond_to_read(2, Harness::register_state("v", kDot1, 5), {kDot1});
+  harness.respond_to_read(3, Harness::register_state("v", kDot1, 5), {kDot1});
+}
+
+// Checks that node 2 executes the mutation instead of node 1.
+void check_second_mutates(Harness& harness, ClientId client) {
+  const KeyMutation m = harness.take<KeyMutation>(2);
+  harness.deliver(harness.mutation_reply(m, 2));
+  harness.deliver(harness.ack(m.op, 3, 2));
+  CHECK(harness.has_succeeded(client));
+}
+
 void check_reads_quorum_first(Operation operation) {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(operation, "lww 2,2");
@@ -52,29 +66,15 @@ void check_reads_quorum_first(Operation operation) {
     harness.deliver(harness.ack(push.op, 1, 2));
     harness.deliver(harness.ack(push.op, 3, 2));
   }
-  SUBCASE("the executing owner is not in the read quorum") {
-    harness.respond_to_read(2, Harness::register_state("v", kDot1, 5), {kDot1});
-    harness.respond_to_read(3, Harness::register_state("v", kDot1, 5), {kDot1});
-    harness.ack_push(2, {1});
+  SUBCASE("an owner outside the read quorum is replaced (D24)") {
+    respond_from_others(harness);
+    CHECK(harness.count<KeyPush>() == 0);
+    return check_second_mutates(harness, client);
   }
   const KeyMutation m = harness.take<KeyMutation>(1);
   harness.deliver(harness.mutation_reply(m, 1));
   CHECK_FALSE(harness.has_reply(client));
   harness.deliver(harness.ack(m.op, 3, 1));
-  CHECK(harness.has_succeeded(client));
-}
-
-// Nodes 2 and 3 respond with the same value.
-void respond_from_others(Harness& harness) {
-  harness.respond_to_read(2, Harness::register_state("v", kDot1, 5), {kDot1});
-  harness.respond_to_read(3, Harness::register_state("v", kDot1, 5), {kDot1});
-}
-
-// Checks that node 2 executes the mutation instead of node 1.
-void check_second_mutates(Harness& harness, ClientId client) {
-  const KeyMutation m = harness.take<KeyMutation>(2);
-  harness.deliver(harness.mutation_reply(m, 2));
-  harness.deliver(harness.ack(m.op, 3, 2));
   CHECK(harness.has_succeeded(client));
 }
 
@@ -208,11 +208,15 @@ TEST_CASE("coordinator: an owner whose read fails does not execute the mutation"
 TEST_CASE("coordinator: an owner that does not acknowledge its repair is replaced") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kPut, "lww 2,2");
-  respond_from_others(harness);
+  const auto respond = [&] {
+    harness.respond_to_read(1);
+    harness.respond_to_read(2, Harness::register_state("v", kDot1, 5), {kDot1});
+  };
+  respond();
   CHECK(harness.count<KeyPush>() == 1);
   harness.drop_all();
   for (int round = 0; round < 20 && harness.count<KeyRead>(2) == 0; ++round) harness.advance_ms(50);
-  respond_from_others(harness);
+  respond();
   check_second_mutates(harness, client);
 }
 

@@ -259,17 +259,21 @@ void Writer::adopt_new_owners(OpId op) {
 }
 
 // Returns the owner that will execute the mutation, or 0 if none is left to try. Only one owner
-// handles idempotency keys (D17), and it is not tried while it is suspected to have failed.
+// handles idempotency keys (D17), and it is not tried if it is suspected or its copy is corrupt.
 NodeNumber Writer::choose_mutator(RequestState& pending) const {
   QuorumState& quorum = *pending.quorum;
   if (quorum.home.is_required())
     return quorum.home.choose(quorum.sets, pending.placement, quorum.read.bucket, turn);
   if (quorum.write->mutation.request_token.empty()) {
-    return choose_replica(quorum.sets, quorum.sets.owners, quorum.tried_owners,
-                          should_avoid_local(pending.placement), turn);
+    // Only the copy of a responder has been compared with another (D24).
+    const OwnerMask compared =
+        quorum.sets.owners & quorum.sets.members & quorum.reads.responders & ~quorum.tried_owners;
+    return choose_replica(quorum.sets, compared != 0 ? compared : quorum.sets.owners,
+                          quorum.tried_owners, should_avoid_local(pending.placement), turn);
   }
   const NodeNumber node = turn.configuration.idempotency_owner(pending.placement, turn.site.id);
-  return turn.peers.is_suspected(node) ? 0 : node;
+  const bool is_outvoted = (quorum.sets.bit(node) & quorum.reads.outvoted_owners) != 0;
+  return turn.peers.is_suspected(node) || is_outvoted ? 0 : node;
 }
 
 // Chooses the mutator. Returns false if the partition has too few owners for the quorum until its

@@ -335,6 +335,37 @@ TEST_CASE("D24: a counter update does not build on reverted totals") {
   CHECK(c.run(1, make_request(Operation::kGet, "counter", "strict")).counter == 15);
 }
 
+TEST_CASE("D24: an owner that has lost a counter does not execute the next update") {
+  for (const std::pair<bool, bool>& test : {std::pair(true, false), {true, true}, {false, true}}) {
+    const bool has_token = test.first, is_slow = test.second;
+    for (size_t victim = 0; victim < 3; ++victim) {
+      INFO("token ", has_token, ", slow ", is_slow, ", victim ", victim);
+      Sites c("");
+      c.options.cache_bytes = 0;
+      for (const char site : {'a', 'a', 'a'}) c.add(site);
+      c.run_for(20'000);
+      c.create_bucket({"strict", BucketType::kPnCounter, 0, 3, 2, 2});
+      ClientRequest increment = make_request(Operation::kCounterIncrement, "counter", "strict");
+      increment.amount = 5;
+      if (has_token) increment.request_token = "first";
+      REQUIRE(c.succeeds(victim, increment));
+      c.run_for(3'000);
+      // After a restart, the victim would use a new row of the counter.
+      for (const auto& entry : entries_of(c, victim, "counter"))
+        c.disk(victim).records().erase(entry.first);
+      if (has_token) increment.request_token = "second";
+      c.disk(victim).async_reads = c.stalls_reads = is_slow;
+      const ClientId client = c.submit(victim, increment);
+      c.run_for(700);
+      c.stalls_reads = false;
+      c.run_for(20'000);
+      REQUIRE(c.reply(client));
+      if (c.reply(client)->error.code == ErrorCode::kCorrupt) REQUIRE(c.succeeds(0, increment));
+      CHECK(c.run(0, make_request(Operation::kGet, "counter", "strict")).counter == 10);
+    }
+  }
+}
+
 TEST_CASE("H12: a key fails while its home has a deleted member, until a scrub removes it") {
   Sites c("aaa");
   c.create_database(/*quorum=*/2);
