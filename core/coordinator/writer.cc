@@ -266,10 +266,11 @@ NodeNumber Writer::choose_mutator(RequestState& pending) const {
     return quorum.home.choose(quorum.sets, pending.placement, quorum.read.bucket, turn);
   if (quorum.write->mutation.request_token.empty()) {
     // Only the copy of a responder has been compared with another (D24).
+    const OwnerMask excluded = quorum.tried_owners | quorum.reads.outvoted_owners;
     const OwnerMask compared =
-        quorum.sets.owners & quorum.sets.members & quorum.reads.responders & ~quorum.tried_owners;
-    return choose_replica(quorum.sets, compared != 0 ? compared : quorum.sets.owners,
-                          quorum.tried_owners, should_avoid_local(pending.placement), turn);
+        quorum.sets.owners & quorum.sets.members & quorum.reads.responders & ~excluded;
+    return choose_replica(quorum.sets, compared != 0 ? compared : quorum.sets.owners, excluded,
+                          should_avoid_local(pending.placement), turn);
   }
   const NodeNumber node = turn.configuration.idempotency_owner(pending.placement, turn.site.id);
   const bool is_outvoted = (quorum.sets.bit(node) & quorum.reads.outvoted_owners) != 0;

@@ -204,6 +204,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "job-queue",
                                                  "kill",
                                                  "large-values",
+                                                 "lost-counters",
                                                  "lost-records",
                                                  "membership-churn",
                                                  "one-node-crashes",
