@@ -108,6 +108,14 @@ def is_ready(port):
         return False
 
 
+def create_database(redis_port):
+    """Writes a key that expires at once. A site could not create database 0 while it is isolated."""
+    with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", redis_port), timeout=10) as connection:
+        connection.sendall(b"SET vordb:sites:ready 1 PX 1\r\n")
+        return connection.recv(5) == b"+OK\r\n"
+    return False
+
+
 def is_free(port):
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) != 0
@@ -148,7 +156,9 @@ def run(programs):
             for site, node in nodes.items():
                 if node.poll() is not None:
                     sys.exit(f"the node of site {site} has stopped; see {DATA / site}.log")
-            if is_announced := all(is_ready(4001 + number) for number in range(len(SITES))):
+            is_announced = (all(is_ready(4001 + number) for number in range(len(SITES))) and
+                            all(map(create_database, redis_ports.values())))
+            if is_announced:
                 print("ready: HTTP on localhost:4001 (us), 4002 (eu) and 4003 (ap), 80 to 200 ms apart.")
                 for site, port in redis_ports.items():
                     print(f"{site} for Redis clients: redis-cli -p {port}")
