@@ -169,7 +169,8 @@ void Dispatcher::on_durable(CommitGroup& group) {
     catch_up().advance();
     announcer().acknowledge_gossip();
     snapshot_receiver().advance();
-    handoff().advance();
+    // The vnode looks idle until these tasks have started, but must not be erased before (C22).
+    if (group.next_tasks.empty()) handoff().advance();
     home().advance();
     execute(gate().advance());
   }
