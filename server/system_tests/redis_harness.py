@@ -148,7 +148,7 @@ class RedisTest(SystemTest):
                     (reply,) = server.pipeline([command])
                     handler.wfile.write(encode_reply(edit(command, reply) or reply))
 
-        proxy = socketserver.TCPServer(("127.0.0.1", free_port()), Handler)
+        proxy = socketserver.TCPServer(("127.0.0.1", 0), Handler)
         threading.Thread(target=proxy.serve_forever, daemon=True).start()
         self.addCleanup(proxy.server_close)
         self.addCleanup(proxy.shutdown)
