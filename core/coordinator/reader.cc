@@ -45,13 +45,17 @@ OwnerMask minimal_quorum(const QuorumState& quorum, OwnerMask candidates, const 
   return chosen;
 }
 
+// The members that have neither responded nor failed, and are not suspected.
+OwnerMask awaited_members(const QuorumState& quorum, const Turn& turn) {
+  return quorum.sets.members &
+         ~(quorum.reads.responders | quorum.tried_owners | suspected_replicas(quorum.sets, turn));
+}
+
 // Whether a read of all replicas must still wait for a current owner. It does not wait for one that
 // is suspected or has returned an error, nor for more than half of the time left when it began.
 bool awaits_reachable_owner(const RequestState& pending, const Turn& turn) {
   const QuorumState& quorum = *pending.quorum;
-  const OwnerMask done =
-      quorum.reads.responders | quorum.tried_owners | suspected_replicas(quorum.sets, turn);
-  return (quorum.sets.owners & quorum.sets.members & ~done) != 0 &&
+  return (quorum.sets.owners & awaited_members(quorum, turn)) != 0 &&
          turn.env.clock.monotonic_us() < quorum.reads.all_replicas_until_us;
 }
 
@@ -59,15 +63,13 @@ bool has_idempotency_key(const QuorumState& quorum) {
   return quorum.write && !quorum.write->mutation.request_token.empty();
 }
 
-// No other owner can execute a mutation with an idempotency key (D17), so the read must include
-// this one. It might otherwise build on a record that it has lost (D24).
-bool awaits_idempotency_owner(const QuorumState& quorum, const Turn& turn) {
-  if (!has_idempotency_key(quorum)) return false;
-  const OwnerMask done =
-      quorum.reads.responders | quorum.tried_owners | suspected_replicas(quorum.sets, turn);
+// Returns the only owner that can execute a mutation with an idempotency key (D17) while the read
+// waits for it, and otherwise 0. It might build on a record that it has lost (D24).
+OwnerMask awaited_idempotency_owner(const QuorumState& quorum, const Turn& turn) {
+  if (!has_idempotency_key(quorum)) return 0;
   const NodeNumber owner =
       turn.configuration.idempotency_owner(quorum.read.placement, turn.site.id);
-  return (quorum.sets.bit(owner) & quorum.sets.members & ~done) != 0;
+  return quorum.sets.bit(owner) & awaited_members(quorum, turn);
 }
 
 void add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply) {
@@ -472,9 +474,8 @@ void Reader::handle_quorum_read(OpId op, KeyReadReply&& reply) {
       return fail(op, *reply.error);
     }
     quorum.error = *std::move(reply.error);
-    const bool was_waiting = awaits_idempotency_owner(quorum, turn);
+    const bool ends_wait = bit == awaited_idempotency_owner(quorum, turn);
     quorum.tried_owners |= bit;  // it would probably reject a mutation too
-    const bool ends_wait = was_waiting && !awaits_idempotency_owner(quorum, turn);
     // An error adds no response, so it can only end the wait for this replica or for all.
     if (quorum.reads.all_replicas_until_us == 0 && !ends_wait) return;
   } else {
@@ -491,7 +492,7 @@ bool Reader::try_merge_reads(OpId op) {
   // A read first, which is still running here, has its own rule for when the responses suffice.
   if (quorum.write && quorum.write->mutation.has_read_first)
     return NodeContextTracker(*this).try_complete_read_first(op);
-  if (awaits_idempotency_owner(quorum, turn)) return false;
+  if (awaited_idempotency_owner(quorum, turn) != 0) return false;
   // A copy may repeat the corruption of its source, so the other owners get a chance to contradict.
   const bool asks_others = quorum.reads.copies != 0 && quorum.responses_needed > 1 &&
                            quorum.reads.all_replicas_until_us == 0;
