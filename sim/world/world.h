@@ -324,6 +324,7 @@ class World : public ClientHost,
   void poll_members();
   void poll_scrubs();
   void start_scrub_command(const DamagedRecord& damage);
+  void forget_repaired_records();
   bool is_still_damaged(const DamagedRecord& damage) const;
   void check_scrub_status(uint32_t index, uint64_t sent_us, const std::string& body);
 };

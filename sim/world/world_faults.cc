@@ -325,8 +325,7 @@ bool World::damage_record(FaultKind kind) {
   record_key_loss(key, must_outvote ? KeyLoss::kDamaged : KeyLoss::kUnknown);
   bucket_changes_.excuse();
   // A record that was just repaired would look as if its earlier damage had lasted.
-  std::erase_if(damaged_records_,
-                [&](const DamagedRecord& damage) { return !is_still_damaged(damage); });
+  forget_repaired_records();
   disk.tamper(family_of(placement), record.key,
               is_lost ? std::nullopt : std::optional(record.value));
   // The replicas of a Redis key have summaries that may differ.

@@ -468,8 +468,7 @@ bool World::has_lasting_problem() const {
 
 // A scrub that begins after a record was damaged must repair it, or leave its partition unverified.
 void World::poll_scrubs() {
-  std::erase_if(damaged_records_,
-                [&](const DamagedRecord& damage) { return !is_still_damaged(damage); });
+  forget_repaired_records();
   scrub_tool_.poll();
   if (!damaged_records_.empty() && !scrub_tool_.is_running() && phase_ == Phase::kLoad)
     start_scrub_command(damaged_records_.back());
@@ -518,6 +517,11 @@ void World::start_scrub_command(const DamagedRecord& damage) {
         absl::StrCat("a scrub on n", damage.machine, " succeeds, but its record ",
                      absl::CEscape(damage.key), " still differs"));
   });
+}
+
+void World::forget_repaired_records() {
+  std::erase_if(damaged_records_,
+                [&](const DamagedRecord& damage) { return !is_still_damaged(damage); });
 }
 
 bool World::is_still_damaged(const DamagedRecord& damage) const {
