@@ -175,6 +175,7 @@ void Handshakes::send(const Step& next, Context& ctx) {
   if (accepted && !ctx.node.is_writing(WriteKind::kProcessHistory)) {
     pb::KnownStart* known = handshake->mutable_receiver();
     known->set_node(next.to);
+    if (const Member* member = ctx.config().member(next.to)) known->set_member_nonce(member->nonce);
     known->set_start_id(accepted->id);
     to_pb(accepted->last_serving, known->mutable_last_serving());
     known->set_serving_address(accepted->serving_address);
@@ -199,7 +200,7 @@ void Handshakes::receive_from_member(const pb::PeerMessage& message, Context& ct
   // Record the member's report on this process.
   const std::optional<uint64_t> nonce_sent_us =
       prober_.nonce_sent_us(handshake.address(), handshake.echo_nonce(), now_us);
-  ctx.clone_detector.record_handshake(from, ctx.self(), handshake, nonce_sent_us, now_us);
+  ctx.clone_detector.record_handshake(from, *ctx.node.member(), handshake, nonce_sent_us, now_us);
   if (!handshake.is_clone()) ctx.clock_check.record_heartbeat(from, handshake.heartbeat(), ctx);
 
   // Decide on the member's process, once an echo has verified its address.

@@ -137,7 +137,7 @@ void Outsiders::record_handshake(const pb::PeerMessage& message, const Context& 
   outsider.address = handshake.address();
   outsider.has_handshake = true;
   outsider.saw_newer_disk |=
-      reported.node() == ctx.self() &&
+      is_report_on(reported, *ctx.node.member()) &&
       !descends_from(ctx.clone_detector.history(), from_pb(reported.last_serving()));
 }
 

@@ -24,6 +24,11 @@ bool conflicts_with(const CloneDetector::PeerReport& report, const ProcessHistor
 
 }  // namespace
 
+bool is_report_on(const pb::KnownStart& report, const Member& member) {
+  return report.node() == member.node &&
+         (report.member_nonce() == 0 || report.member_nonce() == member.nonce);
+}
+
 bool CloneDetector::detect_pause(uint64_t now_us, const Timeouts& timeouts) {
   const uint64_t before_us = std::exchange(last_run_us_, std::max<uint64_t>(now_us, 1));
   if (before_us != 0 && now_us <= before_us + timeouts.pause_us) return false;
@@ -52,14 +57,13 @@ bool CloneDetector::is_accepted_by(NodeNumber node, uint64_t now_us,
          now_us < at->second.accepted_us + timeouts.unresponsive_us;
 }
 
-void CloneDetector::record_handshake(NodeNumber from, NodeNumber self,
+void CloneDetector::record_handshake(NodeNumber from, const Member& self,
                                      const pb::Handshake& handshake,
                                      std::optional<uint64_t> nonce_sent_us, uint64_t now_us) {
   peers_[from].clone_reported_us = handshake.is_clone() ? now_us : 0;
   if (handshake.is_clone()) return record_report(from, {});
   const pb::KnownStart& reported = handshake.receiver();
-  // The report may be meant for a previous member at this address.
-  if (reported.node() != self) return;
+  if (!is_report_on(reported, self)) return;
   if (nonce_sent_us) record_response(from, now_us);
   if (nonce_sent_us && reported.start_id() == history_.current.id)
     record_acceptance(from, *nonce_sent_us);

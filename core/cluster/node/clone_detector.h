@@ -36,6 +36,10 @@ struct Timeouts {
   uint64_t pause_us = 0;         // see NodeOptions::pause_us()
 };
 
+// Whether a handshake's report concerns `member`. It may instead be meant for a previous member at
+// the same address, or for the member that has received the same number after a restore (C38).
+bool is_report_on(const pb::KnownStart& report, const Member& member);
+
 class CloneDetector {
  public:
   CloneDetector() = default;  // for decoding a checkpoint
@@ -92,7 +96,7 @@ class CloneDetector {
   void record_response(NodeNumber node, uint64_t now_us) { peers_[node].responded_us = now_us; }
   // Records a member's handshake message. If the message echoes a nonce, `nonce_sent_us` is the
   // time at which this node sent that nonce.
-  void record_handshake(NodeNumber from, NodeNumber self, const pb::Handshake& handshake,
+  void record_handshake(NodeNumber from, const Member& self, const pb::Handshake& handshake,
                         std::optional<uint64_t> nonce_sent_us, uint64_t now_us);
   // A member's report on this node: the process that the member accepts, and the last process that
   // it saw serving.

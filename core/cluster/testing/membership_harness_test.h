@@ -112,6 +112,7 @@ class MembershipHarness {
     uint64_t wall_ahead_ms = 0;
     bool clock_ahead = false;
     bool is_paused = false;
+    bool is_clone = false;  // the last change of its service level was the detection of a clone
     bool has_data = false;
     bool has_corruption = false;
     bool can_catch_up = true;  // whether its vnodes catch up in moves
@@ -355,8 +356,10 @@ class MembershipHarness {
       node.endpoints.clear();
       use(rejoined->configuration);
     }
-    if (const auto* changed = std::get_if<ServiceLevelChanged>(&message))
+    if (const auto* changed = std::get_if<ServiceLevelChanged>(&message)) {
       node.is_paused = changed->service != ServiceLevel::kNormal;
+      node.is_clone = changed->service == ServiceLevel::kClone;
+    }
     if (const auto* found = std::get_if<MemberEndpoints>(&message)) node.endpoints = found->members;
     if (const auto* clock = std::get_if<ClockStatus>(&message)) node.clock_ahead = clock->is_ahead;
     if (const auto* suspects = std::get_if<PeerHealth>(&message)) {

@@ -186,6 +186,8 @@ TEST_CASE("outsiders: a restored cluster rejects a later member whenever that re
     for (const size_t node : {size_t{0}, fifth}) restart(harness, node);
     harness.run_ms(5'000);
     CHECK(serves_requests(harness, fifth));
+    // The members' reports on the fifth node do not concern this disk.
+    CHECK_FALSE(harness.nodes[3]->is_clone);
   }
   check_restored(harness, 3, 1);
   CHECK_FALSE(succeeds(harness, harness.submit_change(3, Kind::kJoin, harness.address(0))));
