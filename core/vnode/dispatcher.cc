@@ -162,6 +162,13 @@ void Dispatcher::on_durable(CommitGroup& group) {
   for (KeyRead& read : group.deferred_reads) reader().begin_deferred(std::move(read));
   for (const HomeProbe& probe : group.home_probes) home().respond(probe);
   if (group.erases_vnode) return GroupCommitter(*this).finish_erase();
+  // The batch's follow-up work starts first, because the handoff erases an idle vnode (C22).
+  for (const std::string& encoded : group.deferred_messages) {
+    pb::PeerMessage message;
+    if (message.ParseFromString(encoded)) on_peer_message(message);
+  }
+  if (group.resumes_scans) collector().continue_fast_scans();
+  for (KeyTask& task : group.next_tasks) vnode.tasks.start(std::move(task));
   if (!vnode.is_sole_owner()) {
     announcer().announce_if_urgent();
     delta_sender().send_group(group);
@@ -169,17 +176,10 @@ void Dispatcher::on_durable(CommitGroup& group) {
     catch_up().advance();
     announcer().acknowledge_gossip();
     snapshot_receiver().advance();
-    // The vnode looks idle until these tasks have started, but must not be erased before (C22).
-    if (group.next_tasks.empty()) handoff().advance();
+    handoff().advance();
     home().advance();
     execute(gate().advance());
   }
-  for (const std::string& encoded : group.deferred_messages) {
-    pb::PeerMessage message;
-    if (message.ParseFromString(encoded)) on_peer_message(message);
-  }
-  if (group.resumes_scans) collector().continue_fast_scans();
-  for (KeyTask& task : group.next_tasks) vnode.tasks.start(std::move(task));
   for (KeyTask& task : group.suspended_tasks) run_key_tasks(task, /*read_result=*/nullptr);
 }
 

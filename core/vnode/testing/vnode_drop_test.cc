@@ -82,4 +82,30 @@ TEST_CASE("C22: a replica that becomes an owner while it is being erased serves 
   CHECK(harness.ack_timestamp(put) == 0);  // and so is the write
 }
 
+TEST_CASE("C22: a replica is not erased between two tasks of a sweep") {
+  VnodeHarness harness(3);
+  // The first task finds a later expiration time, which has also passed, and schedules another.
+  for (const char* element : {"x", "renewal"}) {
+    harness.add(1, "s", {element}, VnodeHarness::kTtlSet);
+    harness.quiesce();
+  }
+  harness.advance_time(VnodeHarness::kTtlMs);
+  harness.quiesce();
+  harness.sweep(3);
+  harness.flush(3);
+  // The owners confirm the handoff while the batch of the first task is pending.
+  harness.start_draining(3);
+  for (const uint32_t node : kNodes) harness.apply_configuration(node);
+  for (int round = 0; round < 3; ++round) {
+    harness.advance_time(1'000);
+    for (const uint32_t node : kNodes) harness.tick(node);
+    for (const uint32_t node : {1, 2}) harness.run_until_idle(node);
+    while (!harness.packets.empty()) harness.deliver(0);
+  }
+  harness.make_one_durable(3);
+  CHECK_FALSE(harness.vnode(3).state().is_erased());
+  harness.quiesce();
+  CHECK(harness.vnode(3).is_dropped());
+}
+
 }  // namespace vordb::sim::vnode_drop_test
