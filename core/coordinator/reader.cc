@@ -59,17 +59,23 @@ bool awaits_reachable_owner(const RequestState& pending, const Turn& turn) {
          turn.env.clock.monotonic_us() < quorum.reads.all_replicas_until_us;
 }
 
-bool has_idempotency_key(const QuorumState& quorum) {
-  return quorum.write && !quorum.write->mutation.request_token.empty();
+// Only a responder executes a mutation (D24). Until a suitable one has responded, returns the
+// owners that still may, and otherwise 0. With an idempotency key, only one owner is suitable
+// (D17).
+OwnerMask awaited_mutators(const QuorumState& quorum, const Turn& turn) {
+  if (!quorum.write) return 0;
+  const OwnerMask suitable = quorum.write->mutation.request_token.empty()
+                                 ? quorum.sets.owners & ~quorum.tried_owners
+                                 : quorum.sets.bit(turn.configuration.idempotency_owner(
+                                       quorum.read.placement, turn.site.id));
+  return (suitable & quorum.reads.responders) != 0 ? 0 : suitable & awaited_members(quorum, turn);
 }
 
-// Returns the only owner that can execute a mutation with an idempotency key (D17) while the read
-// waits for it, and otherwise 0. It might build on a record that it has lost (D24).
-OwnerMask awaited_idempotency_owner(const QuorumState& quorum, const Turn& turn) {
-  if (!has_idempotency_key(quorum)) return 0;
-  const NodeNumber owner =
-      turn.configuration.idempotency_owner(quorum.read.placement, turn.site.id);
-  return quorum.sets.bit(owner) & awaited_members(quorum, turn);
+// Whether the responses lack writes that the client has seen.
+bool lacks_causal_context(const RequestState& pending) {
+  const auto& reads = pending.quorum->reads;
+  return reads.causal_context && reads.causal_context->placement == pending.placement &&
+         !reads.merged_token.past.covers(reads.causal_context->past);
 }
 
 void add_read_response(QuorumState& quorum, OwnerMask from, KeyReadReply&& reply) {
@@ -215,7 +221,8 @@ void Reader::retry(OpId op) {
     return quorum.reads.responses.empty() ? read_next_replica(op) : merge_reads(op);
   }
   // The wait for a replica may have ended, because of a timeout or a suspicion.
-  const bool may_wait = quorum.reads.all_replicas_until_us != 0 || has_idempotency_key(quorum);
+  const bool may_wait = quorum.reads.all_replicas_until_us != 0 ||
+                        (quorum.write && !lacks_causal_context(state_of(op)));
   if (may_wait && try_merge_reads(op)) return;
   // All replicas have responded, but the responses were insufficient. Read them again, because
   // they may have received more data since.
@@ -474,7 +481,7 @@ void Reader::handle_quorum_read(OpId op, KeyReadReply&& reply) {
       return fail(op, *reply.error);
     }
     quorum.error = *std::move(reply.error);
-    const bool ends_wait = bit == awaited_idempotency_owner(quorum, turn);
+    const bool ends_wait = bit == awaited_mutators(quorum, turn);
     quorum.tried_owners |= bit;  // it would probably reject a mutation too
     // An error adds no response, so it can only end the wait for this replica or for all.
     if (quorum.reads.all_replicas_until_us == 0 && !ends_wait) return;
@@ -489,10 +496,10 @@ bool Reader::try_merge_reads(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
   if (!quorum.sets.has_quorum(quorum.reads.responders, quorum.responses_needed)) return false;
+  if (awaited_mutators(quorum, turn) != 0) return false;
   // A read first, which is still running here, has its own rule for when the responses suffice.
   if (quorum.write && quorum.write->mutation.has_read_first)
     return NodeContextTracker(*this).try_complete_read_first(op);
-  if (awaited_idempotency_owner(quorum, turn) != 0) return false;
   // A copy may repeat the corruption of its source, so the other owners get a chance to contradict.
   const bool asks_others = quorum.reads.copies != 0 && quorum.responses_needed > 1 &&
                            quorum.reads.all_replicas_until_us == 0;
@@ -506,9 +513,7 @@ bool Reader::try_merge_reads(OpId op) {
     return false;
   }
   // Wait until the result includes the writes that the client has seen. The error is for a timeout.
-  const CausalToken* causal_context = quorum.reads.causal_context.get();
-  if (causal_context && causal_context->placement == pending.placement &&
-      !quorum.reads.merged_token.past.covers(causal_context->past)) {
+  if (lacks_causal_context(pending)) {
     quorum.error =
         ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                     "the replicas have not caught up with the request's causal context", "retry"};

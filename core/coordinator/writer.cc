@@ -260,21 +260,17 @@ void Writer::adopt_new_owners(OpId op) {
 
 // Returns the owner that will execute the mutation, or 0 if none is left to try. Only one owner
 // handles idempotency keys (D17), and it is not tried if it is suspected or its copy is corrupt.
-NodeNumber Writer::choose_mutator(RequestState& pending) const {
+NodeNumber Writer::choose_mutator(RequestState& pending, OwnerMask candidates) const {
   QuorumState& quorum = *pending.quorum;
   if (quorum.home.is_required())
     return quorum.home.choose(quorum.sets, pending.placement, quorum.read.bucket, turn);
+  candidates &= ~quorum.reads.outvoted_owners;
   if (quorum.write->mutation.request_token.empty()) {
-    // Only the copy of a responder has been compared with another (D24).
-    const OwnerMask excluded = quorum.tried_owners | quorum.reads.outvoted_owners;
-    const OwnerMask compared =
-        quorum.sets.owners & quorum.sets.members & quorum.reads.responders & ~excluded;
-    return choose_replica(quorum.sets, compared != 0 ? compared : quorum.sets.owners, excluded,
+    return choose_replica(quorum.sets, candidates, quorum.tried_owners,
                           should_avoid_local(pending.placement), turn);
   }
   const NodeNumber node = turn.configuration.idempotency_owner(pending.placement, turn.site.id);
-  const bool is_outvoted = (quorum.sets.bit(node) & quorum.reads.outvoted_owners) != 0;
-  return turn.peers.is_suspected(node) || is_outvoted ? 0 : node;
+  return (quorum.sets.bit(node) & candidates) == 0 || turn.peers.is_suspected(node) ? 0 : node;
 }
 
 // Chooses the mutator. Returns false if the partition has too few owners for the quorum until its
@@ -287,7 +283,7 @@ bool Writer::try_begin_attempt(OpId op) {
     quorum.retry_us = UINT64_MAX;  // adopt_new_owners() resumes the request
     return false;
   }
-  quorum.write->mutator = choose_mutator(pending);
+  quorum.write->mutator = choose_mutator(pending, quorum.sets.owners);
   const uint64_t bytes = payload_bytes(quorum.write->mutation);
   if (quorum.write->mutator == 0) {
     wait_for_owner(op);
@@ -315,7 +311,8 @@ bool Writer::try_confirm_mutator(OpId op, const MergedResponses& merged) {
       return false;
     }
   }
-  quorum.write->mutator = choose_mutator(pending);
+  // Only the copy of a responder has been compared with another (D24).
+  quorum.write->mutator = choose_mutator(pending, quorum.sets.owners & quorum.reads.responders);
   const OwnerMask mutator = quorum.sets.bit(quorum.write->mutator);
   if (mutator == 0) {
     wait_for_owner(op);

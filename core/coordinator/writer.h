@@ -55,7 +55,9 @@ class Writer : Component {
   void restart_after_flush(OpId op);
 
  private:
-  NodeNumber choose_mutator(RequestState& pending) const;
+  // Returns 0 if none of `candidates` can execute the mutation now. Redis commands ignore them
+  // (H3).
+  NodeNumber choose_mutator(RequestState& pending, OwnerMask candidates) const;
   // These two return true if write() can continue, and false if the request waits or has failed.
   bool try_begin_attempt(OpId op);
   bool try_confirm_mutator(OpId op, const MergedResponses& merged);

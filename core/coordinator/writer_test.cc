@@ -282,6 +282,40 @@ TEST_CASE("coordinator: after an owner rejects a mutation, the next owner is tri
   CHECK(harness.has_succeeded(client));
 }
 
+TEST_CASE("coordinator: after a quorum read, only a responder executes the mutation (D24)") {
+  Harness harness({2, 3, 4});
+  ClientRequest remove = harness.request(Operation::kSetRemove, "orswot 2,2");
+  SUBCASE("the first two responders have rejected it") {
+    harness.submit(remove);
+    for (const NodeNumber mutator : {2, 3}) {
+      for (const NodeNumber node : {2, 3}) harness.respond_to_read(node);
+      harness.take<KeyRead>(4);
+      harness.deliver(
+          harness.rejection(harness.take<KeyMutation>(mutator), mutator, ErrorCode::kNotReady));
+    }
+    for (const NodeNumber node : {2, 3}) harness.respond_to_read(node);
+    CHECK(harness.count<KeyMutation>() == 0);
+    harness.respond_to_read(4);
+    CHECK(harness.count<KeyMutation>(4) == 1);
+  }
+  SUBCASE("the owner of idempotency keys responds last") {
+    remove.request_token = "token";
+    harness.submit(remove);
+    for (const NodeNumber node : {3, 4}) harness.respond_to_read(node);
+    CHECK(harness.count<KeyMutation>() == 0);
+    KeyReadReply reply = harness.read_reply(harness.take<KeyRead>(2), 2, nullptr, {});
+    size_t mutations = 1;
+    SUBCASE("with its state") {}
+    SUBCASE("with an error") {
+      reply.error = ClientError{ErrorCode::kNotReady, Outcome::kRejected, "not ready", "retry"};
+      mutations = 0;
+    }
+    harness.deliver(std::move(reply));
+    CHECK(harness.count<KeyMutation>() == mutations);
+    CHECK(harness.count<KeyPush>() == 0);
+  }
+}
+
 TEST_CASE("coordinator: a mutation that all owners reject fails after a few rounds") {
   Harness harness({2, 3});
   const ClientId client = harness.submit(Operation::kPut, "lww 1,1");
