@@ -1,6 +1,7 @@
 // The private state of Shard. Only the implementation of Shard includes this header.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -9,6 +10,7 @@
 
 #include "core/base/cow.h"
 #include "core/base/fields.h"
+#include "core/base/tick.h"
 #include "core/cluster/membership.h"
 #include "core/cluster/node_startup.h"
 #include "core/coordinator/coordinator.h"
@@ -33,6 +35,8 @@ struct Shard::Impl {
   }
   std::map<NodeNumber, uint64_t> remote_lags_ms(uint64_t now_ms) const {
     if (site.is_only_site) return {};
+    // A clock that was set back during the restart must not shorten the lag.
+    now_ms = std::max(now_ms, start_state.hlc_upper_bound.ms() + ticks * kTickMs);
     return vnodes.remote_lags_ms(start_state, *configuration, {now_ms, last_tick_us},
                                  options->sync_interval_ms);
   }

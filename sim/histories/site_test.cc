@@ -353,15 +353,22 @@ TEST_CASE("S10: the lag of a restarted node includes the time for which it was d
   Sites c("ab");
   SUBCASE("it was down") { c.stop(1); }
   SUBCASE("it already lagged") { c.drop_wan_data(); }
+  int64_t clock_error_ms = 0;
+  SUBCASE("it already lagged, and its clock is set back") {
+    c.drop_wan_data();
+    clock_error_ms = -40'000;
+  }
   c.write_keys(0);
   c.run_for(60'000);
   if (c.is_up(1)) c.write_keys(1);
   c.drop_wan_data();
+  c.set_clock_error(1, clock_error_ms);
   REQUIRE(c.restart(1).ok());
   for (int second = 0; second < 5; ++second) {
     c.run_for(1'000);
-    CHECK(c.shard(1).stats(c.now_ms()).peers[1].lag_ms > 55'000);
+    CHECK(c.shard(1).stats(c.now_ms() + clock_error_ms).peers[1].lag_ms > 55'000);
   }
+  c.set_clock_error(1, 0);
   c.heal();
   CHECK(c.shard(1).stats(c.now_ms()).peers[1].lag_ms == 0);
 }
