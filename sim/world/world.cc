@@ -1016,6 +1016,8 @@ void World::advance_phase() {
       property = Property::kClusterConvergence;
       if (reason.empty()) std::tie(property, reason) = check_settled_cluster();
       if (!reason.empty()) break;
+      // A subscriber learns of a loss on a silent connection only after that has timed out.
+      if (scenario_.redis.clients != 0 && has_silent_connection()) return;
       for (SimClient& client : clients_) client.on_settled();
       return enter_phase(Phase::kAudit);
     }
