@@ -822,15 +822,24 @@ void SimOperator::poll() {
 }
 
 void SimOperator::finish(const Job& job) {
+  const auto is_same = [&](const Job& other) {
+    return other.kind == job.kind && other.target_machine == job.target_machine;
+  };
+  // To kill a node before it has ended its stream of publications is a failure (P1).
+  constexpr uint64_t kStreamEndUs = 2'000'000;
+  if (job.kind == FaultKind::kLeave && !job.has_left && has_only_planned_changes(scenario_)) {
+    Job& waiting = *std::ranges::find_if(jobs_, is_same);
+    waiting.has_left = true;
+    waiting.not_before_us = host_.now_us() + kStreamEndUs;
+    return;
+  }
   ++stats_.completed;
   host_.trace_operator(std::string(to_string(job.kind)) + " of " +
                        machine_name(job.target_machine) + " is done");
-  std::erase_if(jobs_, [&](const Job& other) {
-    return other.kind == job.kind && other.target_machine == job.target_machine;
-  });
+  std::erase_if(jobs_, is_same);
   if (job.kind == FaultKind::kBitRot) return host_.set_disk_corrupt(job.target_machine, false);
   if (job.kind == FaultKind::kJoin) return;
-  // A machine that left or was removed is shut down immediately and gets an empty disk.
+  // A machine that left or was removed is killed and gets an empty disk.
   const std::vector<uint32_t> removed = removes_site(job.kind)
                                             ? in_site(job.target_machine, role(job.target_machine))
                                             : std::vector{job.target_machine};

@@ -135,6 +135,7 @@ class SimOperator {
     uint64_t not_before_us = 0;
     uint32_t rejections = 0;  // the operator accepts a loss once it has been warned
     NodeNumber target_number = 0;
+    bool has_left = false;  // only the shutdown of the machine remains
   };
 
   std::vector<uint32_t> pick_victims(FaultKind kind, const std::vector<uint32_t>& from);

@@ -100,10 +100,6 @@ void Subscribers::on_end(const SimNode& node, Findings& findings) {
   if (has_failures_ || subscriber.may_miss || node.start_id() != subscriber.start_id ||
       node.is_stopping() || !node.shards()[0].configuration()->is_member(node.shards()[0].node()))
     return;
-  // The operator kills a machine as soon as it has left. The end of its stream may then still wait
-  // for a new connection over a wide-area link.
-  if (has_wan_ && node.time().true_ms() < removals_[node.number()].last_ms + kRemovalNoticeMs)
-    return findings.record_excuse(Property::kRedisNoDisruption);
   findings.record_violation(Property::kRedisNoDisruption,
                             absl::StrCat("n", node.number(), " has disconnected its subscriber"));
 }
