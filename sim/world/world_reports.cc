@@ -416,7 +416,10 @@ const char* World::find_problem(uint32_t index, uint64_t since_us) const {
   if (member.disk().is_full() && machine.full_since_us < since_us &&
       member.last_free_space_us() < since_us)
     return " has a full disk";
-  if (member.disk().backlog().age_us > now_us_ - since_us + kSlowDiskUs)
+  // The age of an operation includes any pause of its process, which is no fault of the disk.
+  if (member.disk().backlog().age_us > now_us_ - since_us + kSlowDiskUs &&
+      !was_paused_since(minus_or_zero(since_us, kSlowDiskUs),
+                        [&](const SimNode& paused) { return &paused == &member; }))
     return " has a stalled disk";
 
   return machine.corrupt_since_us < since_us && has_corrupt_vnodes(member) ? " has corrupt data"
