@@ -11,6 +11,7 @@ import hashlib
 import json
 import pathlib
 import re
+import shlex
 import shutil
 import statistics
 import subprocess
@@ -105,28 +106,27 @@ def find_unknown_name(mutant, kind, text, bin_dir):
 
 
 class Runner:
-    """Builds mutants in a copy of the source tree, and compares them with the unmodified programs."""
+    """Builds the unmodified programs in a copy of the source tree, and links mutants from their objects."""
 
-    def __init__(self, options):
-        self.options, self.baselines, self.build_lock = options, set(), threading.Lock()
+    def __init__(self, options, check_jobs):
+        self.options, self.check_jobs, self.recipes, self.build_lock = options, check_jobs, {}, threading.Lock()
         names = set(require("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard").split("\0"))
         digest = hashlib.sha256()
         for name in sorted(name for name in names if (ROOT / name).is_file()):
-            contents = self.restore(name)
+            contents = self.copy_source(name)
             if re.search(r"\.(cc|h|proto|cmake|json)$|^CMake", name):
                 digest.update(name.encode() + contents)
         self.source_hash = digest.hexdigest()
-        for directory in (path for path in COPY.iterdir() if path.name not in ("build", ".git")):
+        for directory in (path for path in COPY.iterdir() if path.name != "build"):
             for path in directory.rglob("*"):
                 if path.is_file() and not (ROOT / path.relative_to(COPY)).exists():
                     path.unlink()
-        require("git", "init", "--quiet", cwd=COPY)  # `git apply` would use the outer repository
         # Each mutant then recompiles only its own files.
         mutated = {name for path in ROOT.glob("scenarios/mutants/*.patch") for name in Mutant(path).files}
         require("cmake", "--preset", "mutants", f"-DVORDB_UNITY_EXCLUDE={';'.join(sorted(mutated))}", cwd=COPY)
 
     @staticmethod
-    def restore(name):
+    def copy_source(name):
         """Unchanged files keep their modification times and are not recompiled."""
         contents, target = (ROOT / name).read_bytes(), COPY / name
         if not target.exists() or target.read_bytes() != contents:
@@ -134,29 +134,58 @@ class Runner:
             shutil.copy(ROOT / name, target)
         return contents
 
-    def build(self, mutant, program):
-        """Returns the mutated and the unmodified program. The former lasts until this thread's next call."""
-        mutated = WORK / threading.current_thread().name / program
-        mutated.parent.mkdir(exist_ok=True)
+    def build_baseline(self, program):
+        """Returns the program's link command, and the compile command and input files of each of its objects."""
         with self.build_lock:
-            if program not in self.baselines:
+            if program not in self.recipes:
                 require("ninja", "-C", BUILD, "-j", self.options.jobs, program)
-                shutil.copy(BUILD / "bin" / program, WORK / program)
-                self.baselines.add(program)
-            try:
-                require("git", "apply", mutant.path, cwd=COPY)
-                require("ninja", "-C", BUILD, "-j", self.options.jobs, program)
-            finally:
-                for name in mutant.files:
-                    self.restore(name)
-            shutil.copy(BUILD / "bin" / program, mutated)
-        return mutated, WORK / program
+                commands = {words[words.index("-o") + 1]: words
+                            for line in require("ninja", "-t", "commands", program, cwd=BUILD).splitlines()
+                            for words in map(shlex.split, line.split(" && ")) if "-o" in words}
+                link = commands[f"bin/{program}"]
+                libraries = [word for word in link if word.endswith(".a") and not word.startswith("/")]
+                members = require("ninja", "-t", "inputs", *libraries, cwd=BUILD).split() if libraries else []
+                objects = [name for name in members + link if name.endswith(".o")]
+                # ninja prints a paragraph for each object: its name, a colon, and its input files.
+                inputs = {paragraph.partition(":")[0]: set(paragraph.split())
+                          for paragraph in require("ninja", "-t", "deps", *objects, cwd=BUILD).split("\n\n")}
+                self.recipes[program] = link, {name: (commands[name], inputs[name]) for name in objects}
+            return self.recipes[program]
+
+    def build(self, mutant, program):
+        """Returns the mutated and the unmodified program. The former lasts until this thread's next call.
+
+        The compiler sees the patched files through an overlay, so that several threads can share one build.
+        """
+        link, objects = self.build_baseline(program)
+        work = WORK / threading.current_thread().name
+        shutil.rmtree(work, ignore_errors=True)
+        for name in mutant.files:
+            (work / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(COPY / name, work / name)
+        require("git", "apply", f"--directory={work.relative_to(ROOT)}", mutant.path)
+        (work / "overlay.json").write_text(json.dumps({"version": 0, "roots": [
+            {"type": "file", "name": str(COPY / name), "external-contents": str(work / name)} for name in mutant.files]}))
+        flags = ["-ivfsoverlay", work / "overlay.json", "-MF", work / "unused.d"]
+        if program != "vordb-sim":  # the optimizer would take longer than the test
+            flags += ["-O0", "-Xclang", "-fno-validate-pch"]
+        patched, mutated = {str(COPY / name) for name in mutant.files}, []
+        for name, (command, inputs) in objects.items():
+            if inputs & patched:
+                mutated.append(work / f"{len(mutated)}.o")
+                require("env", "CCACHE_DISABLE=1", *(mutated[-1] if word == name else word for word in command), *flags, cwd=BUILD)
+                link = [word for word in link if word != name]
+        if not mutated:
+            raise Inconclusive(f"{program} contains no file that the patch changes")
+        # The linker takes no object from a library if an earlier one has its symbols.
+        require(link[0], *mutated, *link[1:], "-o", work / program, cwd=BUILD)
+        return work / program, BUILD / "bin" / program
 
     def run_check(self, mutant, kind, text):
         """Returns the verdict, a description, and the number of seeds that a kill has needed."""
         if kind == "scenario":
             return self.search_seeds(mutant, *text.split())
-        environment, program, arguments = command_of(kind, text, self.options.jobs)
+        environment, program, arguments = command_of(kind, text, self.check_jobs)
         mutated, baseline = self.build(mutant, program)
         result = run("env", *environment, mutated, *arguments, timeout=CHECK_TIMEOUT_SECONDS)
         if result.returncode == 0:
@@ -164,7 +193,7 @@ class Runner:
         if result.returncode > 1:
             raise Inconclusive(f"exit code {result.returncode}: {result.stderr[:200]}")
         history = re.search(r" seed := (\d+)", result.stdout) if kind == "histories" else None
-        environment, _, arguments = command_of(kind, text, self.options.jobs, history and history[1])
+        environment, _, arguments = command_of(kind, text, self.check_jobs, history and history[1])
         if run("env", *environment, baseline, *arguments, timeout=CHECK_TIMEOUT_SECONDS).returncode != 0:
             raise Inconclusive("the check also fails without the mutant")
         return "killed", f"seed {history[1]}" if history else "fails", 0
@@ -174,10 +203,10 @@ class Runner:
         scenario = ["--random" if name == "random" else f"scenarios/{name}.json"]
         scenario += [word for setting in settings for word in ("--set", setting)]
         deadline = time.monotonic() + self.options.seconds
-        first, batch, others = self.options.first_seed, self.options.jobs, []
+        first, batch, others = self.options.first_seed, self.check_jobs, []
         while len(others) < MAX_OTHER_VIOLATIONS and time.monotonic() < deadline:
             result = run(mutated, "swarm", *scenario, "--seeds", f"{first}..{first + batch - 1}",
-                         "--jobs", self.options.jobs, "--keep", "", "--json", timeout=CHECK_TIMEOUT_SECONDS)
+                         "--jobs", self.check_jobs, "--keep", "", "--json", timeout=CHECK_TIMEOUT_SECONDS)
             if not result.stdout.startswith("{"):
                 raise Inconclusive(f"exit code {result.returncode}: {result.stderr[:200]}")
             for seed in (seed for seed in json.loads(result.stdout)["seeds"] if seed["outcome"] == "VIOLATION"):
@@ -189,7 +218,7 @@ class Runner:
                     raise Inconclusive(f"seed {seed['seed']} also fails without the mutant")
                 else:
                     return "killed", f"{violated}, seed {seed['seed']}", seed["seed"] - self.options.first_seed + 1
-            first, batch = first + batch, min(2 * batch, 32)  # most mutants fail within a few seeds
+            first, batch = first + batch, min(2 * batch, 4 * self.check_jobs)  # most mutants fail within a few seeds
         instead = f"; violated instead: {', '.join(sorted(set(others)))}" if others else ""
         return "survived", f"no violation in the seeds {self.options.first_seed}..{first - 1}{instead}", 0
 
@@ -211,12 +240,10 @@ def run_mutants(mutants, options):
     COPY.mkdir(parents=True, exist_ok=True)
     lock = open(WORK / "lock", "w", encoding="ascii")
     fcntl.flock(lock, fcntl.LOCK_EX)
-    runner, started, verdicts = Runner(options), time.monotonic(), []
+    runner, started, verdicts = Runner(options, max(1, options.jobs // len(mutants))), time.monotonic(), []
     saved = json.loads(options.out.read_text()) if options.out.exists() else {}
     if saved.get("source_hash") != runner.source_hash:
         saved = {"source_hash": runner.source_hash, "mutants": {}}
-    # This order minimizes recompilation.
-    mutants.sort(key=lambda mutant: (any(name.endswith(".h") for name in mutant.files), mutant.files))
     remaining, earlier = len(mutants), {} if options.rerun else dict(saved["mutants"])
 
     def run_in_time(mutant):
@@ -227,8 +254,7 @@ def run_mutants(mutants, options):
         runner.run_mutant(mutant, checks)
         return {"hash": mutant.hash, "checks": checks}
 
-    # Most builds compile one file, so the next mutant is built while the checks of one run.
-    with concurrent.futures.ThreadPoolExecutor(min(options.jobs, 2), "worker") as pool:
+    with concurrent.futures.ThreadPoolExecutor(options.jobs, "worker") as pool:
         for mutant, result in zip(mutants, pool.map(run_in_time, mutants)):
             if result:
                 saved["mutants"][mutant.name] = result
