@@ -13,6 +13,7 @@
 #include "core/base/describe.h"
 #include "core/base/fields.h"
 #include "core/base/fingerprint.h"
+#include "core/base/tick.h"
 #include "core/env/shard_fault_points.h"
 #include "core/env/shard_knobs.h"
 #include "core/shard/corrected_clock.h"
@@ -44,6 +45,17 @@ bool pauses_replication(const DiskBacklog& backlog) {
 }
 
 }  // namespace
+
+std::map<NodeNumber, uint64_t> Shard::Impl::remote_lags_ms(uint64_t wall_ms) const {
+  if (site.is_only_site) return {};
+  // The lag continues from a stored cluster time, which the local clock may not match.
+  uint64_t now_ms = wall_ms;
+  if (clock.cluster_offset_ms) now_ms = last_tick_us / 1000 + uint64_t(*clock.cluster_offset_ms);
+  // Without peers that outvote a wrong clock, this bound remains.
+  now_ms = std::max(now_ms, start_state.hlc_upper_bound.ms() + ticks * kTickMs);
+  return vnodes.remote_lags_ms(start_state, *configuration, {now_ms, last_tick_us},
+                               options->sync_interval_ms);
+}
 
 // The context of one call from the driver: the shard's state and the Env for that call.
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): the class is final

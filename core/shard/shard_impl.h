@@ -1,7 +1,6 @@
 // The private state of Shard. Only the implementation of Shard includes this header.
 #pragma once
 
-#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -10,7 +9,6 @@
 
 #include "core/base/cow.h"
 #include "core/base/fields.h"
-#include "core/base/tick.h"
 #include "core/cluster/membership.h"
 #include "core/cluster/node_startup.h"
 #include "core/coordinator/coordinator.h"
@@ -33,13 +31,8 @@ struct Shard::Impl {
   bool is_local(PlacementId id) const {
     return id.n > 0 && id.partition < options->ring_size && shard_of(id) == index;
   }
-  std::map<NodeNumber, uint64_t> remote_lags_ms(uint64_t now_ms) const {
-    if (site.is_only_site) return {};
-    // A clock that was set back during the restart must not shorten the lag.
-    now_ms = std::max(now_ms, start_state.hlc_upper_bound.ms() + ticks * kTickMs);
-    return vnodes.remote_lags_ms(start_state, *configuration, {now_ms, last_tick_us},
-                                 options->sync_interval_ms);
-  }
+  // Returns the lag behind each member of another site, if it is not 0 (S10).
+  std::map<NodeNumber, uint64_t> remote_lags_ms(uint64_t wall_ms) const;
   // Returns why the sender or addressing of a message is invalid for vnodes and the coordinator, or
   // nullopt if it is valid. Membership messages are not subject to this check.
   std::optional<ReceiverState> rejection_reason(const Addressing& addressing,

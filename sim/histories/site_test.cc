@@ -354,7 +354,7 @@ TEST_CASE("S10: the lag of a restarted node includes the time for which it was d
   SUBCASE("it was down") { c.stop(1); }
   SUBCASE("it already lagged") { c.drop_wan_data(); }
   int64_t clock_error_ms = 0;
-  SUBCASE("it already lagged, and its clock is set back") {
+  SUBCASE("it already lagged, and its clock is set back while it reaches no peer") {
     c.drop_wan_data();
     clock_error_ms = -40'000;
   }
@@ -362,6 +362,7 @@ TEST_CASE("S10: the lag of a restarted node includes the time for which it was d
   c.run_for(60'000);
   if (c.is_up(1)) c.write_keys(1);
   c.drop_wan_data();
+  if (clock_error_ms != 0) c.cut_wan();
   c.set_clock_error(1, clock_error_ms);
   REQUIRE(c.restart(1).ok());
   for (int second = 0; second < 5; ++second) {
@@ -371,6 +372,26 @@ TEST_CASE("S10: the lag of a restarted node includes the time for which it was d
   c.set_clock_error(1, 0);
   c.heal();
   CHECK(c.shard(1).stats(c.now_ms()).peers[1].lag_ms == 0);
+}
+
+TEST_CASE("S10: a wrong clock changes neither the stored lag nor its continuation") {
+  Sites c("aaab");
+  int64_t error_before_ms = 0;
+  int64_t error_after_ms = 0;
+  SUBCASE("it is behind after the restart") { error_after_ms = -30'000; }
+  SUBCASE("it is ahead after the restart") { error_after_ms = 30'000; }
+  SUBCASE("it is behind before the restart") { error_before_ms = -30'000; }
+  SUBCASE("it is ahead before the restart") { error_before_ms = 30'000; }
+  c.write_keys(3);
+  c.set_clock_error(0, error_before_ms);
+  c.cut_wan();
+  c.run_for(60'000);  // without writes, which would advance the bound on the timestamps
+  c.set_clock_error(0, error_after_ms);
+  REQUIRE(c.restart(0).ok());
+  c.run_for(10'000);
+  const uint64_t lag_ms = c.shard(0).stats(c.now_ms() + error_after_ms).peers[4].lag_ms;
+  CHECK(lag_ms > 64'000);
+  CHECK(lag_ms < 76'000);
 }
 
 TEST_CASE("S10: a listing on all replicas names the remote owners whose writes are overdue") {

@@ -93,7 +93,8 @@ void Handshakes::record_startup(NodeNumber from, const pb::Heartbeat& heartbeat)
 }
 
 void Handshakes::record_lags(const std::map<NodeNumber, uint64_t>& lags_ms, Context& ctx) {
-  if (!ctx.node.is_writing() && peer_processes_.record_lags(lags_ms, ctx.env.clock.wall_ms()))
+  if (!ctx.node.is_writing() &&
+      peer_processes_.record_lags(lags_ms, ctx.clock_check.cluster_time_ms(ctx)))
     store_process_history(WriteKind::kOther, ctx);
 }
 

@@ -96,13 +96,14 @@ bool PeerProcessTracker::record_clone(NodeNumber node, uint64_t start_id) {
 }
 
 bool PeerProcessTracker::record_lags(const std::map<NodeNumber, uint64_t>& lags_ms,
-                                     uint64_t wall_ms) {
+                                     uint64_t cluster_time_ms) {
   constexpr uint64_t kPrecisionMs = 5000;
   bool has_changed = false;
   for (auto& [node, accepted] : accepted_processes_) {
     const auto lag = lags_ms.find(node);
     const bool is_behind = lag != lags_ms.end() && lag->second >= kPrecisionMs;
-    const uint64_t synced_ms = is_behind ? wall_ms - std::min(wall_ms, lag->second) : 0;
+    const uint64_t synced_ms =
+        is_behind ? cluster_time_ms - std::min(cluster_time_ms, lag->second) : 0;
     if (std::max(synced_ms, accepted.synced_ms) - std::min(synced_ms, accepted.synced_ms) <
         kPrecisionMs)
       continue;

@@ -26,7 +26,7 @@ struct AcceptedProcess {
   ProcessRecord last_serving;   // the member's last process that was seen serving requests
   std::string serving_address;  // the address of that process
   bool has_ended = false;       // whether the accepted process is known to have stopped
-  // If this node lags behind the member: the wall time up to which it has its writes. Otherwise 0.
+  // If this node lags behind the member: the cluster time up to which it has its writes, or 0.
   uint64_t synced_ms = 0;
   uint64_t predecessor_id = 0;  // see MemberEndpoint; not persisted
   VORDB_FIELDS(AcceptedProcess, id, address, last_serving, serving_address, has_ended, synced_ms,
@@ -67,7 +67,7 @@ class PeerProcessTracker {
   // reverts to the last process seen serving and returns true.
   bool record_clone(NodeNumber node, uint64_t start_id);
   // Updates `synced_ms` of all members to within 5 s. Returns true if the state must be persisted.
-  bool record_lags(const std::map<NodeNumber, uint64_t>& lags_ms, uint64_t wall_ms);
+  bool record_lags(const std::map<NodeNumber, uint64_t>& lags_ms, uint64_t cluster_time_ms);
 
  private:
   std::map<NodeNumber, AcceptedProcess> accepted_processes_;
