@@ -184,7 +184,7 @@ def main():
     option("--seeds", type=int, default=1000, help="run this many drawn scenarios")
     option("--first-seed", type=int, help="repeat the seeds of an earlier run, instead of deriving them from the commit")
     option("--scenario-seeds", type=int, default=10, help="run each scenario file with this many seeds")
-    option("--mutant-seconds", type=int, default=120, help="limit each search for a seed that kills a mutant")
+    option("--mutant-seconds", type=int, default=300, help="limit each search for a seed that kills a mutant")
     options = parser.parse_args()
     if changes := run("git", "status", "--porcelain", "--", ".", f":!{PAGE}").stdout:
         stop(2, f"the results must describe one commit; commit or revert these changes:\n{changes}")

@@ -214,6 +214,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "permanent-faults",
                                                  "redis",
                                                  "sites-3x3",
+                                                 "slow-link",
                                                  "stale-replicas",
                                                  "three-node-crashes",
                                                  "ttl-and-deletes",

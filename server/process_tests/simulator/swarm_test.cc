@@ -95,7 +95,7 @@ TEST_CASE("swarm: the Redis scenarios pass" * doctest::test_suite("long")) {
 
 TEST_CASE("swarm: the scenarios of sites, stale replicas and bucket changes pass" *
           doctest::test_suite("long")) {
-  for (const char* scenario : {"sites-3x3", "stale-replicas", "bucket-changes"})
+  for (const char* scenario : {"sites-3x3", "slow-link", "stale-replicas", "bucket-changes"})
     check_passes("--jobs 2 --seeds 1..4", scenario);
 }
 
