@@ -73,7 +73,8 @@ class Dispatcher : Component {
   Gossip gossip() { return {*this, features_.replication}; }
   CatchUp catch_up() {
     return {*this, features_.replication,
-            features_.snapshot.is_fetching() || features_.snapshot.is_fetch_queued()};
+            features_.snapshot.is_fetching() || features_.snapshot.is_fetch_queued(),
+            features_.home.is_waiting()};
   }
   Merger merger() {
     return {*this, features_.replication, features_.snapshot.merges(), collector()};

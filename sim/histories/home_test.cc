@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/cluster/config/configuration.h"
@@ -210,6 +211,36 @@ TEST_CASE_FIXTURE(Cluster, "H2: a home fetches the writes from the other side of
   isolate(false);
   harness.run_for(2'000);
   CHECK(run(a, "GET k") == "$1\r\n1\r\n");
+}
+
+TEST_CASE("H2: the rate limit for catch-up does not delay the first read of a database") {
+  ClusterHarness harness;
+  harness.options.ring_size = 1;
+  harness.options.handoff_bytes_per_s = 100;
+  for (int i = 0; i < 3; ++i) harness.add_node();
+  harness.run_for(15'000);
+  const size_t home = harness.shard(0).configuration()->home({3, 0}, 0).node - 1;
+  const size_t other = (home + 1) % 3;
+  bool has_requested = false;  // the home receives writes only by catch-up
+  harness.link_filter = [&](size_t from, size_t to, const pb::PeerMessage& m) {
+    has_requested |= from == home && m.announcement().catch_up();
+    return to == home &&
+           (m.has_delta() || (m.has_gossip() && !std::exchange(has_requested, false)));
+  };
+  // The catch-up of the first write exhausts the rate limit.
+  for (const char* key : {"first", "second"}) {
+    ClientRequest put;
+    put.operation = Operation::kPut;
+    put.key = key;
+    put.value = std::string(10'000, 'v');
+    harness.submit(other, put);
+    harness.run_for(5'000);
+  }
+  const ClientId client = harness.submit(other, redis_request("GET k"));
+  harness.run_for(10'000);
+  REQUIRE(harness.reply(client));
+  CHECK(harness.reply(client)->value == kNull);
+  CHECK(harness.fallbacks() == 0);
 }
 
 TEST_CASE_FIXTURE(Cluster, "H2: a new home waits until the old one knows of the change") {

@@ -138,9 +138,10 @@ void CatchUp::advance() {
   const uint64_t deadline_us = next_deadline_us(session.source);
   if (session.phase != Phase::kQueued) return;
   // Commands may be waiting for a new home, so the rate limit does not delay its last batches.
+  // A read of an unopened database starts a barrier too (H9).
   const PeerView* view = source_view(session.source);
-  const bool is_urgent = view && vnode.roles.has_database &&
-                         vnode.roles.home.node == vnode.self.node &&
+  const bool is_home = vnode.roles.has_database && vnode.roles.home.node == vnode.self.node;
+  const bool is_urgent = view && (is_home || is_waiting_home_) &&
                          contains(vnode.roles.site_peers, session.source) &&
                          view->clock.count_missing(vnode.clock) <= kMaxUrgentDots;
   // A peer serves only a vnode that is announced as activated, that is, ready to accept data (D8).

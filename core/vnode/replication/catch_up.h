@@ -19,8 +19,13 @@ namespace vordb::vnode {
 class CatchUp : Component {
  public:
   // `awaits_snapshot` means that the vnode is fetching a full copy, or is about to.
-  CatchUp(const Component& component, ReplicationState& state, bool awaits_snapshot)
-      : Component(component), state_(state), awaits_snapshot_(awaits_snapshot) {}
+  // `is_waiting_home` means that it is a home that has yet to pass its barrier (H2).
+  CatchUp(const Component& component, ReplicationState& state, bool awaits_snapshot,
+          bool is_waiting_home)
+      : Component(component),
+        state_(state),
+        awaits_snapshot_(awaits_snapshot),
+        is_waiting_home_(is_waiting_home) {}
 
   // Queues a catch-up if the peer's latest announcement shows that this vnode has a backlog.
   // `is_first` is true for the first announcement received since this vnode started.
@@ -44,6 +49,7 @@ class CatchUp : Component {
 
   ReplicationState& state_;
   bool awaits_snapshot_;
+  bool is_waiting_home_;
 };
 
 }  // namespace vordb::vnode
