@@ -46,11 +46,14 @@ bool pauses_replication(const DiskBacklog& backlog) {
 
 }  // namespace
 
+uint64_t Shard::Impl::cluster_time_ms(uint64_t wall_ms) const {
+  if (clock.cluster_offset_ms) return last_tick_us / 1000 + uint64_t(*clock.cluster_offset_ms);
+  return wall_ms;
+}
+
 std::map<NodeNumber, uint64_t> Shard::Impl::remote_lags_ms(uint64_t wall_ms) const {
   if (site.is_only_site) return {};
-  // The lag continues from a stored cluster time, which the local clock may not match.
-  uint64_t now_ms = wall_ms;
-  if (clock.cluster_offset_ms) now_ms = last_tick_us / 1000 + uint64_t(*clock.cluster_offset_ms);
+  uint64_t now_ms = cluster_time_ms(wall_ms);
   // Without peers that outvote a wrong clock, this bound remains.
   now_ms = std::max(now_ms, start_state.hlc_upper_bound.ms() + ticks * kTickMs);
   return vnodes.remote_lags_ms(start_state, *configuration, {now_ms, last_tick_us},
@@ -552,7 +555,7 @@ void Shard::tick(Env& env) {
     vnode::Turn vnodes = call.vnode_turn();
     s.vnodes.tick(vnodes);
     if (s.ticks % (1000 / kTickMs) == 0 && s.vnodes.is_converged(*s.configuration))
-      s.last_converged_ms = env.clock.wall_ms();
+      s.last_converged_ms = s.cluster_time_ms(env.clock.wall_ms());
   }
   call.drain();
 }
@@ -692,17 +695,23 @@ ShardStats Shard::stats(uint64_t now_ms) const {
       if (peer.clock_ahead_ms) *peer.clock_ahead_ms -= int64_t(peer.round_trip_us / 2000);
     }
   }
+  const uint64_t cluster_time_ms = s.cluster_time_ms(now_ms);
   // Must follow the assignment of suspected_members, which it reads.
-  s.vnodes.add_to(stats, *s.configuration, {now_ms, s.last_tick_us},
+  s.vnodes.add_to(stats, *s.configuration, {now_ms, s.last_tick_us}, cluster_time_ms,
                   (s.ticks - s.last_config_tick) * kTickMs);
   for (const auto& [node, lag_ms] : s.remote_lags_ms(now_ms))
     stats.peers[node].lag_ms = std::max(stats.peers[node].lag_ms, lag_ms);
   // The stable time stands still while the shard is idle, which is not lag.
-  if (s.last_converged_ms != 0 && s.last_converged_ms <= now_ms)
-    stats.stable_lag_ms = std::min(stats.stable_lag_ms, now_ms - s.last_converged_ms);
+  if (s.last_converged_ms != 0 && s.last_converged_ms <= cluster_time_ms)
+    stats.stable_lag_ms = std::min(stats.stable_lag_ms, cluster_time_ms - s.last_converged_ms);
   // Vnodes that were created later are filled by a handoff, or have no earlier writes.
   if (s.last_converged_ms != 0) stats.unsynchronized_vnodes = 0;
   return stats;
+}
+
+uint64_t Shard::scrub_time_ms(uint64_t now_ms) const {
+  // The HLC follows the local clock, unless that is far from the cluster time.
+  return std::min(now_ms, impl_->cluster_time_ms(now_ms));
 }
 
 std::vector<ScrubReport> Shard::scrub_reports() const {

@@ -82,8 +82,10 @@ class Shard {
   // response.
   bool is_idle() const;
 
-  // Returns the shard's stats. `now_ms` is the wall time against which lag is measured.
+  // Returns the shard's stats. `now_ms` is the local wall time.
   ShardStats stats(uint64_t now_ms) const;
+  // Returns a lower bound of the `verified_ms` of any scrub that starts at the wall time `now_ms`.
+  uint64_t scrub_time_ms(uint64_t now_ms) const;
   // Return the number of expired keys removed, and the scrub results. The simulator uses these
   // because they are cheaper than stats().
   uint64_t keys_purged() const;

@@ -31,6 +31,9 @@ struct Shard::Impl {
   bool is_local(PlacementId id) const {
     return id.n > 0 && id.partition < options->ring_size && shard_of(id) == index;
   }
+  // Returns the cluster time (C33) of the last tick, or `wall_ms` if it is unknown. The age of a
+  // timestamp is measured against it, because the local clock may be wrong.
+  uint64_t cluster_time_ms(uint64_t wall_ms) const;
   // Returns the lag behind each member of another site, if it is not 0 (S10).
   std::map<NodeNumber, uint64_t> remote_lags_ms(uint64_t wall_ms) const;
   // Returns why the sender or addressing of a message is invalid for vnodes and the coordinator, or
@@ -58,7 +61,7 @@ struct Shard::Impl {
   uint64_t last_tick_us = 0;  // monotonic
   bool is_stopping = false;
   uint64_t last_config_tick = 0;   // the tick at which the configuration last changed
-  uint64_t last_converged_ms = 0;  // wall time at which all vnodes were last seen in sync; 0: never
+  uint64_t last_converged_ms = 0;  // cluster time at which all vnodes were last in sync; 0: never
   ShardReport last_report;         // the last report sent to the membership actor
   uint64_t last_report_tick = 0;   // the tick at which that report was sent
 

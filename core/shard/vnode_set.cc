@@ -354,8 +354,8 @@ std::map<NodeNumber, uint64_t> VnodeSet::remote_lags_ms(const StartupState& star
 }
 
 void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, const Instant& now,
-                      uint64_t initial_lag_ms) const {
-  const uint64_t now_ms = now.wall_ms;
+                      uint64_t cluster_time_ms, uint64_t initial_lag_ms) const {
+  const auto age_ms = [&](uint64_t ms) { return cluster_time_ms - std::min(cluster_time_ms, ms); };
   stats.keys_purged = metrics.keys_purged;
   stats.spilled_records = metrics.spilled_records;
   stats.scrub_ranges = metrics.scrub.matched_ranges;
@@ -383,7 +383,7 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, con
     stats.waiting_home_vnodes += is_home && vnode.features().home.is_waiting();
     stats.corrupt_vnodes += vnode.is_corrupt() && !vnode.is_dropped();
     stats.unready_vnodes += roles.is_owner && !vnode.state().status.can_serve_reads;
-    stats.hlc_lead_ms = std::max(stats.hlc_lead_ms, vnode.state().time.at(now).ms() - now_ms);
+    stats.hlc_lead_ms = std::max(stats.hlc_lead_ms, vnode.state().time.at(now).ms() - now.wall_ms);
     stats.moving_vnodes += roles.move_epoch != 0 && roles.is_serving();
     stats.receiving_vnodes += receiving;
     stats.caught_up_vnodes += receiving && vnode.is_caught_up();
@@ -397,7 +397,7 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, con
     stats.scrub_unresolved_keys += vnode.features().scrub.unresolved_keys();
     if (!replicates(vnode)) return;
     if (const uint64_t verified_ms = vnode.state().status.verified_ms; verified_ms != 0) {
-      stats.scrub_age_ms = std::max(stats.scrub_age_ms, now_ms - std::min(now_ms, verified_ms));
+      stats.scrub_age_ms = std::max(stats.scrub_age_ms, age_ms(verified_ms));
     } else {
       ++stats.unverified_vnodes;
     }
@@ -413,7 +413,7 @@ void VnodeSet::add_to(ShardStats& stats, const Configuration& configuration, con
     }
     if (vnode.is_converged(configuration)) return;
     const uint64_t stable_ms = vnode.stable_time().ms();
-    const uint64_t lag_ms = stable_ms == 0 ? initial_lag_ms : now_ms - std::min(now_ms, stable_ms);
+    const uint64_t lag_ms = stable_ms == 0 ? initial_lag_ms : age_ms(stable_ms);
     stats.stable_lag_ms = std::max(stats.stable_lag_ms, lag_ms);
     stats.unsynchronized_vnodes += stable_ms == 0;
   });

@@ -77,7 +77,7 @@ class VnodeSet {
   // Fills in the vnode and replication metrics. The lag of a vnode that has never been in sync with
   // its peers is reported as `initial_lag_ms`.
   void add_to(ShardStats& stats, const Configuration& configuration, const Instant& now,
-              uint64_t initial_lag_ms) const;
+              uint64_t cluster_time_ms, uint64_t initial_lag_ms) const;
   // Returns the lag behind the members of other sites, in ms, where it is not 0. It includes the
   // lag that announcements do not show: a congested link drops them, and a restart forgets which
   // ones were covered.

@@ -259,4 +259,43 @@ TEST_CASE("idle: vnodes that were handed off count neither as replicas nor as la
     CHECK(idle.harness.shard(node).stats(idle.harness.now_ms()).stable_lag_ms < 5000);
 }
 
+TEST_CASE("idle: a wrong clock changes neither the convergence lag nor the scrub age") {
+  int64_t error_ms = 0;
+  SUBCASE("it is ahead") { error_ms = 3'600'000; }
+  SUBCASE("it is behind") { error_ms = -3'600'000; }
+  Idle idle;
+  idle.harness.start_scrub(0);
+  idle.harness.run_for(10'000);
+  idle.harness.set_clock_error(0, error_ms);
+  idle.harness.stop(2);
+  idle.execute(1, Operation::kPut, "k");
+  idle.harness.run_for(30'000);
+  ShardStats highest;
+  for (uint16_t shard = 0; shard < ClusterHarness::kShards; ++shard) {
+    const ShardStats stats = idle.harness.shard(0, shard).stats(idle.harness.now_ms() + error_ms);
+    highest.stable_lag_ms = std::max(highest.stable_lag_ms, stats.stable_lag_ms);
+    highest.scrub_age_ms = std::max(highest.scrub_age_ms, stats.scrub_age_ms);
+  }
+  CHECK(highest.stable_lag_ms > 25'000);
+  CHECK(highest.stable_lag_ms < 35'000);
+  CHECK(highest.scrub_age_ms > 30'000);
+  CHECK(highest.scrub_age_ms < 45'000);
+}
+
+TEST_CASE("idle: a scrub is not dated before its start, whatever the clock of its node") {
+  int64_t error_ms = 0;
+  SUBCASE("it is ahead") { error_ms = 3'600'000; }
+  SUBCASE("it is slightly behind") { error_ms = -3000; }
+  Idle idle;
+  idle.harness.set_clock_error(0, error_ms);
+  idle.harness.run_for(10'000);
+  const uint64_t start_ms = idle.harness.shard(0).scrub_time_ms(idle.harness.now_ms() + error_ms);
+  CHECK(start_ms + 5000 > idle.harness.now_ms());
+  idle.harness.start_scrub(0);
+  idle.harness.run_for(10'000);
+  const std::vector<ScrubReport> reports = idle.harness.shard(0).scrub_reports();
+  REQUIRE(!reports.empty());
+  for (const ScrubReport& report : reports) CHECK(report.verified_ms >= start_ms);
+}
+
 }  // namespace shard_idle_test

@@ -153,7 +153,7 @@ struct MemberReports {
 struct ScrubInfo {
   std::shared_ptr<const Configuration> configuration = std::make_shared<Configuration>();
   std::vector<ScrubReport> partitions = {};  // ascending
-  uint64_t time_ms = 0;                      // the node's wall clock
+  uint64_t time_ms = 0;                      // see Shard::scrub_time_ms()
 };
 
 // The results so far of the latest search for this node's largest keys.

@@ -655,7 +655,7 @@ void AdminService::start_scrub(std::string trusted_node, AdminCallback<AdminOutc
 }
 
 void AdminService::scrub_status(AdminCallback<ScrubInfo> done) {
-  collect_scrub_reports(0, {.time_ms = system_.unix_us() / 1000}, done);
+  collect_scrub_reports(0, {}, done);
 }
 
 void AdminService::collect_scrub_reports(size_t shard, ScrubInfo info,
@@ -668,6 +668,7 @@ void AdminService::collect_scrub_reports(size_t shard, ScrubInfo info,
   }
   shards_[shard]->post([this, shard, info = std::move(info), done]() mutable {
     info.configuration = shards_[shard]->configuration();
+    if (shard == 0) info.time_ms = shards_[0]->shard().scrub_time_ms(system_.unix_us() / 1000);
     std::ranges::move(shards_[shard]->shard().scrub_reports(), std::back_inserter(info.partitions));
     collect_scrub_reports(shard + 1, std::move(info), done);
   });
