@@ -781,6 +781,7 @@ void SimOperator::send(Job& job, ClusterChange change) {
   const SimNode& contact = host_.machine(job.contact_machine);
   if (!contact.is_up() || contact.paused_until_us() > host_.now_us()) return;
   job.request_id = change.request = ++last_request_;
+  job.request_epoch = latest_configuration() ? latest_configuration()->epoch : 0;
   host_.machine(job.contact_machine).change_cluster(change);
   ++stats_.requests;
 }
@@ -897,6 +898,13 @@ void SimOperator::on_response(uint32_t machine, const ClusterChangeReply& reply)
   }
   observe(machine);
   if (is_done(job)) return finish(Job(job));
+  // A join from before the machine's failure may be decided while the removal is in flight. The
+  // result equals a join after the removal, and the operator repeats the command.
+  const auto is_successor = [&](const Member& member) {
+    return member.node_id == machine_name(job.target_machine) &&
+           member.admission_epoch > job.request_epoch;
+  };
+  if (two_steps && std::ranges::any_of(latest_configuration()->members, is_successor)) return;
   // A corrupt machine rejoins by itself.
   if (!has_lost_disk_ || two_steps) report(description + " returned ok but has not taken effect");
 }

@@ -132,6 +132,7 @@ class SimOperator {
     uint32_t step = 0;
     uint32_t contact_machine = 0;  // the machine that receives the request
     uint64_t request_id = 0;       // the ID of the request in flight; 0: none
+    uint64_t request_epoch = 0;    // the latest epoch when that request was sent
     uint64_t not_before_us = 0;
     uint32_t rejections = 0;  // the operator accepts a loss once it has been warned
     NodeNumber target_number = 0;
