@@ -137,11 +137,13 @@ def make_page(verification):
     layers = collections.Counter(MUTANT_CHECKS.get(killer, "unit tests") for killer in killers.values() if killer)
     shares = sorted(((100 * excused[name] / (evaluated[name] + excused[name]), name) for name in +excused), reverse=True)
     rows = "\n".join(f"| `{name}` | {evaluated[name]:,} | {share:.0f}% |" for share, name in shares if share >= 1)
+    repeated = "" if verification.options.first_seed is None else (
+        "\nThe seeds repeat an earlier run, after the fixes for its failures. New seeds may therefore fail more often.\n")
     return f"""# Verification results
 
 `make verify` wrote this page at commit `{verification.commit}`. All layers run the production code. [CI](ci.md) repeats parts
 of them for every commit, with new seeds. Failures: {'; '.join(verification.failures) or 'none'}.
-
+{repeated}
 | Layer | Result |
 |---|---|
 | [Proofs](model-checking.md#proofs) | {proofs} |
