@@ -157,7 +157,7 @@ int print_not_found(Cli& cli, const pb::Response& response) {
   } else {
     cli.err << "not found: " << printable(response.not_found().key())
             << "\n  hint: Registers (get), sets (members) and counters (value) are in separate "
-               "buckets.\n";
+               "buckets. To read a Redis key, use a Redis client.\n";
   }
   return kCliNotFound;
 }

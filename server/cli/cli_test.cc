@@ -228,7 +228,8 @@ TEST_CASE("registers from the shell: text, binary values, standard input, JSON")
   CHECK(absent.out.empty());
   CHECK(absent.err ==
         "not found: k\n"
-        "  hint: Registers (get), sets (members) and counters (value) are in separate buckets.\n");
+        "  hint: Registers (get), sets (members) and counters (value) are in separate buckets. "
+        "To read a Redis key, use a Redis client.\n");
 }
 
 TEST_CASE("sets and counters from the shell") {
