@@ -421,6 +421,11 @@ void EntryLoader::add_entries(std::vector<KeyEntry>&& stored, bool is_truncated)
   std::vector<KeyEntry> entries = std::exchange(load_.uncommitted_entries, {});
   if (is_truncated) std::erase_if(entries, [&](const auto& e) { return e.subkey > last_subkey; });
   add_sorted(entries, std::move(stored));
+  // A step of a deletion replicates its last entry, so that one must be loaded even if unwanted.
+  std::vector<KeyEntry> last_entry;
+  if (is_truncated && load_.selection.scan == MemberScan::kDeletion &&
+      !entries.back().entry->is_empty())
+    last_entry.push_back(entries.back());
   const bool ends_page =
       is_truncated && fetch.limit != 0 && load_.selection.scan == MemberScan::kPage &&
       load_.skipped_entries >= kMaxSkippedReads * turn.env.knobs.vnode.max_step_entries;
@@ -432,6 +437,7 @@ void EntryLoader::add_entries(std::vector<KeyEntry>&& stored, bool is_truncated)
   const uint64_t members = fetch.limit == 0 || ends_page ? fetch.limit : count_members(entries);
   add_sorted(target_.state.entries, std::move(entries));
   continue_range(members, last_subkey);
+  if (load_.last_subkey == last_subkey) add_sorted(target_.state.entries, std::move(last_entry));
 }
 
 void EntryLoader::continue_range(uint64_t members, const std::string& last_subkey) {

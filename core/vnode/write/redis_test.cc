@@ -502,6 +502,26 @@ TEST_CASE("redis: a large key is deleted and purged in steps") {
   }
 }
 
+TEST_CASE("redis: a deletion step that ends at a reset subtotal does not replicate its absence") {
+  RedisOwners owners(/*step_entries=*/2);
+  // A page can end at a skipped entry after a read that has found only deleted fields.
+  for (int i = 0; i < 30; ++i) {
+    const std::string field = std::to_string(i);
+    owners.run_everywhere(1, "HINCRBY k " + field + " 1");
+    owners.run_everywhere(1, i % 3 == 0 ? "HDEL k " + field : "HSET k " + field + " v");
+  }
+  owners.run_everywhere(1, "DEL k");
+  for (const NodeNumber node : {1, 2, 3}) {
+    const KeyState key = owners.harness.redis_entries(node, owners.bucket);
+    CHECK(std::ranges::count_if(key.entries, [](const KeyEntry& e) {
+            return e.entry->baseline.reset_hlc != Hlc{};
+          }) == 30);
+  }
+  CHECK(owners.outcome() == "absent");
+  for (const NodeNumber node : {1, 2, 3})
+    CHECK(owners.harness.bucket_entry_count(node, owners.bucket) == 0);
+}
+
 TEST_CASE("counters: a restarted owner continues its subtotals once it has sealed them (D13)") {
   RedisOwners owners;
   VnodeHarness& harness = owners.harness;
