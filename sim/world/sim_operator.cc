@@ -781,7 +781,8 @@ void SimOperator::send(Job& job, ClusterChange change) {
   const SimNode& contact = host_.machine(job.contact_machine);
   if (!contact.is_up() || contact.paused_until_us() > host_.now_us()) return;
   job.request_id = change.request = ++last_request_;
-  job.request_epoch = latest_configuration() ? latest_configuration()->epoch : 0;
+  const Configuration* latest = latest_configuration();
+  job.request_epoch = latest ? latest->epoch : 0;
   host_.machine(job.contact_machine).change_cluster(change);
   ++stats_.requests;
 }
@@ -904,7 +905,8 @@ void SimOperator::on_response(uint32_t machine, const ClusterChangeReply& reply)
     return member.node_id == machine_name(job.target_machine) &&
            member.admission_epoch > job.request_epoch;
   };
-  if (two_steps && std::ranges::any_of(latest_configuration()->members, is_successor)) return;
+  const Configuration* latest = latest_configuration();
+  if (two_steps && latest && std::ranges::any_of(latest->members, is_successor)) return;
   // A corrupt machine rejoins by itself.
   if (!has_lost_disk_ || two_steps) report(description + " returned ok but has not taken effect");
 }
