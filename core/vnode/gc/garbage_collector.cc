@@ -35,6 +35,12 @@ constexpr uint64_t kFastScanLeaseUs = 1'000'000;
 // The time in which a vnode normally merges all mutations of a peer's announcement.
 constexpr uint64_t kAnnouncementDelayIntervals = 3;
 
+bool is_counter(std::string_view subkey) {
+  crdt::EntryKind kind;
+  return crdt::parse_kind(subkey, &kind) &&
+         (kind == crdt::EntryKind::kCounter || kind == crdt::EntryKind::kRedisCounter);
+}
+
 }  // namespace
 
 void GarbageCollector::begin_scan(ScanTask::Kind kind) {
@@ -207,8 +213,14 @@ void GarbageCollector::start_sweeps(ScanTask::Kind kind, const ReadResult& resul
       open_group().batch.erase(column_family(), row.key);
       continue;
     }
-    vnode.tasks.start(Sweeper::make_task(entry.bucket, entry.key, entry.subkey,
-                                         Hlc{read_big_endian<uint64_t>(name)}));
+    const Hlc due_time{read_big_endian<uint64_t>(name)};
+    // The reset cannot be dropped yet (D13). A hash can have thousands, whose tasks would delay the
+    // merges that the stable time is waiting for.
+    if (is_counter(entry.subkey) && due_time >= vnode.stable_time.global) {
+      vnode.stable_time.request(due_time);
+      continue;
+    }
+    vnode.tasks.start(Sweeper::make_task(entry.bucket, entry.key, entry.subkey, due_time));
   }
   if (!result.more) return;
   // Entries newer than the stable time cannot be deleted yet, so a fast scan would not help.

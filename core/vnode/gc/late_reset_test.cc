@@ -1,4 +1,4 @@
-// Tests a duplicate of a counter reset that arrives after every owner has dropped the counter's
+// Tests counter resets that reach an owner late, or again after every owner has dropped the
 // entry. Deleting a counter *resets* it: the entry records the totals that no longer count, and a
 // sweep (garbage collection) drops it once all owners have the reset (D13 in
 // docs/internals/replication.md). quiesce(n) runs n rounds of replication.
@@ -60,6 +60,39 @@ TEST_CASE("a counter keeps counting after a late duplicate of its reset") {
   harness.quiesce(6);
   for (const uint32_t node : kNodes) CHECK(harness.counter_value(node, "c") == 5);
   CHECK(harness.divergence() == "");
+}
+
+TEST_CASE("D13: a sweep does not load resets that an owner lacks") {
+  VnodeHarness harness(3, /*cache_bytes=*/0);
+  const vordb::BucketId database = harness.create_bucket(vordb::BucketType::kRedis);
+  for (const uint32_t node : kNodes) harness.apply_configuration(node);
+  harness.quiesce();
+  const auto reset_and_sweep = [&](int counters) {
+    for (int i = 0; i < counters; ++i) {
+      const std::string name = std::to_string(harness.entry_count(1));
+      harness.increment(1, name, 1);
+      harness.erase(1, name, kDefaultCounter);
+      harness.redis_write(1, database, "HINCRBY k " + name + " 1");
+      harness.redis_write(1, database, "HDEL k " + name);
+      harness.run_until_idle(1);
+      harness.deliver_all_except_to(3);
+    }
+    harness.advance_time(1000);
+    const auto reads = [&] { return harness.disk(1).point_reads + harness.disk(1).range_reads; };
+    const uint64_t before = reads();
+    harness.sweep(1);
+    harness.run_until_idle(1);
+    return reads() - before;
+  };
+  const uint64_t reads = reset_and_sweep(1);
+  CHECK(reset_and_sweep(20) <= reads);
+  REQUIRE(harness.vnode(1).due_entries() >= 42);
+
+  for (int i = 0; i < 3; ++i) {
+    harness.quiesce(10);
+    harness.sweep_all();
+  }
+  for (const uint32_t node : kNodes) CHECK(harness.entry_count(node) == 0);
 }
 
 }  // namespace vnode_late_reset_test
