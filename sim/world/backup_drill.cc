@@ -131,6 +131,10 @@ void BackupDrill::start() {
   });
 }
 
+void BackupDrill::record_key_loss(std::string_view bucket) {
+  is_excused_ |= bucket == kSavedBucket || bucket == kCopyBucket || bucket == kSecondBucket;
+}
+
 bool BackupDrill::run(const std::string& name, const std::function<bool()>& command,
                       bool may_interrupt) {
   std::vector<uint32_t> machines = host_.machines_in_service();

@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "sim/machine/sim_tool.h"
 #include "sim/scenario/scenario.h"
@@ -28,8 +29,10 @@ class BackupDrill {
   void begin_audit(bool is_healthy);
   bool is_idle() const { return !tool_.is_running(); }
   void stop() { tool_.stop(); }
-  // Ends the checks, because stored data may have been lost.
+  // Ends the checks, because the drill's buckets may have been lost.
   void excuse() { is_excused_ = true; }
+  // Ends them if a key of `bucket` may have been lost, and that is one of the drill's buckets.
+  void record_key_loss(std::string_view bucket);
 
  private:
   struct Value {

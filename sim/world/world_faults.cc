@@ -110,7 +110,6 @@ void World::record_disk_loss(const std::vector<uint32_t>& machines) {
   excuse_lost_writes(machines);
   excuse_damaged_keys();
   bucket_changes_.record_disk_loss();
-  backup_drill_.excuse();
 }
 
 void World::excuse_lost_writes(const std::vector<uint32_t>& machines) {
@@ -152,6 +151,7 @@ void World::record_key_loss(const StoredKey& key, KeyLoss loss) {
         absl::StrCat("a fault affects the key ", key.bucket, "/", absl::CEscape(key.key)));
   redis_load_.record_key_loss(key, loss, findings_);
   job_queue_.record_key_loss(key, loss);
+  backup_drill_.record_key_loss(key.bucket);
   for (uint32_t bucket = 0; bucket < keyspace_->buckets().size(); ++bucket) {
     if (keyspace_->bucket(bucket).config.name != key.bucket) continue;
     for (uint32_t number = 0; number < keyspace_->bucket(bucket).keys; ++number) {
@@ -198,6 +198,7 @@ void World::track_lasting_faults() {
     bucket_changes_.excuse();
     redis_load_.excuse_configuration();
     job_queue_.excuse();
+    backup_drill_.excuse();
   }
   // The writes of a lost site may be on a single disk of each other site.
   if (fault_history_.lost_disks != 0 && scenario_.workload.sites == 1 && phase_ == Phase::kLoad &&
@@ -317,7 +318,7 @@ bool World::damage_record(FaultKind kind) {
   if (!is_lost && !is_superseded) unresolved_keys_.insert(key);
   fault_history_.has_damaged_record = true;
   disk_oracle_.excuse_summary(key.key);
-  backup_drill_.excuse();
+  backup_drill_.record_key_loss(key.bucket);
   trace_fault(kind,
               absl::StrCat("a record of ", key.bucket, "/", absl::CEscape(key.key), " at ",
                            machine_name(victim)),
