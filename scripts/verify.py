@@ -60,6 +60,7 @@ class Verification:
             path.write_text(json.dumps(saved))
         if saved["status"] not in passing:
             self.failures.append(f"`{name}` exited with status {saved['status']}")
+            print(f"verify: FAILED: {self.failures[-1]}; see {path}", flush=True)
         return saved["output"]
 
     def proofs(self):
