@@ -251,8 +251,10 @@ std::set<std::pair<uint32_t, uint32_t>> BackupDrill::stopped_owners() {
     for (const NodeNumber owner :
          configuration.owners({scenario_.node.replication_n, uint16_t(partition)},
                               configuration.site_of(shard.node()))) {
-      const SimNode& machine =
-          host_.machine(uint32_t(std::stoul(configuration.member(owner)->node_id.substr(1))));
+      // A removed member stays an owner until its partitions have moved (C13).
+      const Member& member = *configuration.member(owner);
+      if (member.status == MemberStatus::kRemoved) continue;
+      const SimNode& machine = host_.machine(uint32_t(std::stoul(member.node_id.substr(1))));
       if (!machine.is_up()) owners.emplace(machine.number(), machine.start_id());
     }
   }
