@@ -332,8 +332,11 @@ void Reader::begin_quorum_read(OpId op) {
 void Reader::send_reads(OpId op, OwnerMask to) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
-  // Until a bucket's first response, assume a size that lets only `initial_reads` run at once.
-  const uint64_t initial = shard_byte_budget(turn) / turn.env.knobs.coordinator.initial_reads;
+  // Until a bucket's first response, assume a size that lets only `initial_reads` run at once. A
+  // request waits only once because of this assumption.
+  const bool has_waited = pending.has_skipped_wait || pending.transfer_bytes != 0;
+  const uint64_t initial =
+      has_waited ? 0 : shard_byte_budget(turn) / turn.env.knobs.coordinator.initial_reads;
   const uint64_t expected = shared.transfers.response_sizes().estimate(quorum.read, initial);
   if (expected > pending.reserved_bytes) return wait_for_bytes(op, expected);
   // Even without a reservation, allow an equal share of the budget, so that most reads fit.

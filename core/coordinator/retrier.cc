@@ -1,6 +1,7 @@
 #include "core/coordinator/retrier.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -30,21 +31,21 @@ bool has_lost_executor(const QuorumState& quorum, const Turn& turn) {
          turn.peers.is_offline(quorum.home.executor());
 }
 
-// Whether a read waits for a reservation although its response is now expected to be small. It
-// should stop waiting, because the reads that hold the budget may be stuck, such as on a new owner.
-// This includes the read before a mutation, unless the mutation's payload needs the reservation.
-bool has_obsolete_estimate(const RequestState& pending, const ResponseSizes& sizes,
-                           const Turn& turn) {
-  if (!pending.awaits_bytes) return false;
+// Whether a read should stop waiting for a reservation, because no response has shown that it needs
+// one. The requests that hold the budget may be stuck on other replicas (I10). If the size is still
+// unknown, only one read per bucket proceeds, and its bucket is added to `probed`. This includes
+// the read before a mutation, unless the mutation's payload needs the reservation.
+bool should_skip_wait(const RequestState& pending, const ResponseSizes& sizes,
+                      std::set<BucketId>& probed, const Turn& turn) {
+  if (!pending.awaits_bytes || pending.has_skipped_wait) return false;
   const QuorumState& quorum = *pending.quorum;
   if (quorum.write && (!quorum.write->needs_read ||
                        payload_bytes(quorum.write->mutation) > max_unreserved_bytes(turn)))
     return false;
-  // retry() raises `retry_round` when it restarts such a request, so that this does not repeat.
-  // Reads of named entries have no estimate. With `initial` = 1, a result of 0 means a recorded
-  // small size rather than an unknown one.
-  return quorum.retry_round == 0 && quorum.read.subkeys.empty() &&
-         sizes.estimate(quorum.read, /*initial=*/1) == 0;
+  if (!quorum.read.subkeys.empty()) return false;  // such reads have no estimate
+  constexpr uint64_t kUnknown = UINT64_MAX;
+  const uint64_t expected = sizes.estimate(quorum.read, kUnknown);
+  return expected == 0 || (expected == kUnknown && probed.insert(quorum.read.bucket).second);
 }
 
 }  // namespace
@@ -59,7 +60,11 @@ void Retrier::resume_with_bytes() {
     return fail(op, shared.concurrency.shed());
   }
   TransferControl::begin_transfer(*pending, bytes, turn);
-  if (pending->quorum->write) return Writer(*this).write(op, WriteStep::kChooseOwner);
+  restart(op);
+}
+
+void Retrier::restart(OpId op) {
+  if (quorum_of(op).write) return Writer(*this).write(op, WriteStep::kChooseOwner);
   Reader(*this).read(op, ReadStep::kQuery);
 }
 
@@ -67,7 +72,9 @@ void Retrier::check_deadlines() {
   const uint64_t now_us = turn.env.clock.monotonic_us();
   std::vector<OpId> expired;
   std::vector<OpId> due;
-  std::vector<OpId> blocked;  // wait only for failed replicas, and lose their byte reservation
+  std::vector<OpId> blocked;     // wait only for failed replicas, and lose their byte reservation
+  std::vector<OpId> unreserved;  // continue without the reservation that they wait for
+  std::set<BucketId> probed;
   shared.requests.for_each([&](OpId op, const RequestState& pending) {
     uint64_t transfer_us = 0;  // postpones the retry of a request for a large value
     if (pending.reserved_bytes != 0) {
@@ -83,15 +90,20 @@ void Retrier::check_deadlines() {
     } else if (pending.quorum && has_lost_executor(*pending.quorum, turn)) {
       // A mutation may have been applied, so it fails at once. A read tries another owner.
       (pending.quorum->stage == Stage::kMutating ? expired : due).push_back(op);
-    } else if (pending.quorum &&
-               (pending.quorum->retry_us <= now_us - transfer_us ||
-                has_obsolete_estimate(pending, shared.transfers.response_sizes(), turn))) {
+    } else if (should_skip_wait(pending, shared.transfers.response_sizes(), probed, turn)) {
+      unreserved.push_back(op);
+    } else if (pending.quorum && pending.quorum->retry_us <= now_us - transfer_us) {
       due.push_back(op);
     }
   });
   for (const OpId op : blocked) shared.transfers.release(state_of(op));
   for (const OpId op : expired) expire(op);
   for (const OpId op : due) retry(op);
+  for (const OpId op : unreserved) {
+    state_of(op).awaits_bytes = false;
+    state_of(op).has_skipped_wait = true;
+    restart(renew_id(op));
+  }
 }
 
 // A mutation that was sent to an owner may have been applied, or may still be: its outcome is
@@ -133,12 +145,6 @@ void Retrier::retry(OpId op) {
   RequestState* pending = shared.requests.find(op);
   if (!pending) return;  // a part of a listing that has just ended
   if (pending->part) return KeyLister(*this).request_part(op);
-  if (has_obsolete_estimate(*pending, shared.transfers.response_sizes(), turn)) {
-    pending->awaits_bytes = false;
-    ++pending->quorum->retry_round;
-    if (pending->quorum->write) return Writer(*this).write(renew_id(op), WriteStep::kChooseOwner);
-    return Reader(*this).read(renew_id(op), ReadStep::kQuery);
-  }
   // The wait for a reservation has reached its limit (Component::wait_for_bytes()).
   if (pending->awaits_bytes) return fail(op, shared.concurrency.shed());
   // Without budget, the request stays due, and the next tick tries again.

@@ -27,6 +27,7 @@ class Retrier : Component {
   void apply_configuration(OpId op);
 
  private:
+  void restart(OpId op);
   void expire(OpId op);
   void retry(OpId op);
   void fail_bucket_dropped(OpId op);

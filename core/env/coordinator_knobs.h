@@ -15,7 +15,8 @@ struct CoordinatorKnobs {
   uint64_t max_retry_us = 1'000'000;      // the retry delay doubles up to this
   uint64_t retries_per_tick = 16;         // added to the retry budget per tick, regardless of load
   uint64_t queue_timeout_us = 1'000'000;  // maximum wait in the admission control queue
-  // The concurrent reads of a bucket before its first response. Its values may be large.
+  // The concurrent reads of a bucket before its first response. Its values may be large. Each tick
+  // starts one more.
   uint64_t initial_reads = 3;
   bool operator==(const CoordinatorKnobs&) const = default;
 };

@@ -17,6 +17,8 @@
 #include <utility>
 
 #include "core/coordinator/testing/coordinator_harness.h"
+#include "core/types/redis/data/key_layout.h"
+#include "core/types/redis/testing/redis_test_support.h"
 
 namespace vordb::coordinator::admission_test {
 namespace {
@@ -200,6 +202,41 @@ TEST_CASE("byte budget: reads stop waiting once the values of their bucket are k
   harness.respond_to_read(1, std::make_shared<KeyState>());
   harness.advance_ms(50);
   CHECK(harness.count<KeyRead>(1) == 4);
+}
+
+TEST_CASE("byte budget: the first reads of a bucket do not wait for those of another (I10)") {
+  Harness harness(512);
+  harness.knobs = kDefaultKnobs;  // enables the slow start of reads, which the harness disables
+  for (int i = 0; i < 100; ++i) harness.submit(Operation::kGet, "lww 2,2");  // never answered
+  harness.drop_all();
+  const ClientId first = harness.submit(Operation::kGet, "lww 1,1");
+  for (int i = 0; i < 9; ++i) harness.submit(Operation::kGet, "lww 1,1");
+  harness.advance_ms(50);
+  REQUIRE(harness.count<KeyRead>(1) == 2);  // one for each bucket
+  CHECK(harness.take<KeyRead>(1).max_bytes < harness.options().max_bytes_in_flight / 100);
+  harness.respond_to_read(1, std::make_shared<KeyState>());
+  CHECK(harness.has_succeeded(first));
+  harness.advance_ms(50);
+  CHECK(harness.count<KeyRead>(1) == 1 + 9);
+}
+
+TEST_CASE("byte budget: a large read that waits for a silent home does not block others (I10)") {
+  CoordinatorHarness harness({2, 1, 3});  // the first owner is the home
+  harness.configuration().add_bucket({1, {.name = "redis-0", .type = BucketType::kRedis}});
+  harness.options().max_bytes_in_flight = 1000;
+  ClientRequest get = harness.request(Operation::kRedisRead, "redis-0");
+  get.key = redis::stored_key("k");
+  get.value = sim::encode_inline_commands("GET k");
+  harness.submit(get);
+  KeyReadReply size_only = harness.read_reply(harness.take<KeyRead>(2), 2);
+  size_only.required_bytes = 400;
+  harness.deliver(size_only);
+  ClientRequest put = harness.request(Operation::kPut, "lww 1,1");
+  put.value.assign(600, 'x');
+  harness.submit(put);
+  REQUIRE(harness.count<KeyMutation>() == 0);
+  harness.advance_ms(1100);
+  CHECK(harness.count<KeyMutation>() == 1);
 }
 
 TEST_CASE("byte budget: large pages of a set need a reservation, unlike its small pages") {

@@ -171,6 +171,8 @@ struct QuorumState {
       case Stage::kRepairingOwner:
         return sets.bit(write->mutator);
       case Stage::kReadingOne:
+        if (home.executor() != 0) return sets.bit(home.executor());
+        [[fallthrough]];
       case Stage::kReadingQuorum:
         return sets.members & ~reads.responders;
       case Stage::kCollecting:
@@ -263,6 +265,7 @@ struct RequestState {
   // ByteBudget or for unresponsive replicas. It stays exempt until it ends.
   bool is_exempt = false;
   bool awaits_bytes = false;       // whether it is queued in the ByteBudget
+  bool has_skipped_wait = false;   // whether it has left that queue without a reservation
   uint64_t reserved_bytes = 0;     // currently reserved in the ByteBudget
   uint64_t transfer_bytes = 0;     // the size of the reservation, even after its early release
   uint64_t transfer_start_us = 0;  // when the reservation was granted
@@ -312,8 +315,9 @@ struct RequestState {
     return uint32_t(left_ms - left_ms / 4 + 1);
   }
   VORDB_FIELDS(RequestState, client, locks, operation, type, placement, is_uncontended, is_exempt,
-               awaits_bytes, reserved_bytes, transfer_bytes, transfer_start_us, deadline_us, now_ms,
-               partition_version, quorum_bucket, database, timer, quorum, listing, part)
+               awaits_bytes, has_skipped_wait, reserved_bytes, transfer_bytes, transfer_start_us,
+               deadline_us, now_ms, partition_version, quorum_bucket, database, timer, quorum,
+               listing, part)
 };
 
 }  // namespace vordb::coordinator
