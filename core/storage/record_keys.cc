@@ -158,9 +158,9 @@ bool parse_dot_name(std::string_view name, crdt::Dot* dot) {
 
 // A long subkey is hashed, because deleting a row takes as much space as its name. A collision only
 // adds other mutations of the key to a repair.
-std::string entry_dots_prefix(BucketId bucket, std::string_view key, std::string_view subkey) {
+std::string indexed_subkey(std::string_view subkey) {
   constexpr size_t kMaxLiteralBytes = 32;
-  std::string name = key_begin(bucket, key);
+  std::string name;
   append_big_endian(name, uint32_t(subkey.size()));
   if (subkey.size() <= kMaxLiteralBytes) return name.append(subkey);
   Fingerprint hash;
@@ -168,6 +168,10 @@ std::string entry_dots_prefix(BucketId bucket, std::string_view key, std::string
   append_big_endian(name, hash.digest().first);
   append_big_endian(name, hash.digest().second);
   return name;
+}
+
+std::string entry_dots_prefix(BucketId bucket, std::string_view key, std::string_view subkey) {
+  return key_begin(bucket, key) + indexed_subkey(subkey);
 }
 
 std::string gc_queue_name(Hlc due_time, std::string_view entry) {

@@ -92,6 +92,8 @@ inline constexpr size_t kDotNameBytes = 4 + 8 + 8 + 8;
 
 // Returns the common prefix of an entry's records in Table::kEntryDots. A dot_name() follows it.
 std::string entry_dots_prefix(BucketId bucket, std::string_view key, std::string_view subkey);
+// Returns the part of that prefix that follows key_begin().
+std::string indexed_subkey(std::string_view subkey);
 
 // Returns the name in Table::kGcQueue that schedules `entry`, an entry_name(), for `due_time`.
 std::string gc_queue_name(Hlc due_time, std::string_view entry);

@@ -116,22 +116,13 @@ ReadRequest CausalDelta::read_requested(Family data_family) {
 std::optional<ReadRequest> CausalDelta::read_for_pending_key(Family data_family) {
   PendingKey& pending = pending_keys_[next_pending_];
   // Known dots are read before more entries are searched, which reveals a large closure early.
-  while (pending.searches.empty() && pending.unread_dots.empty() &&
-         !pending.unsearched_subkeys.empty())
-    plan_searches(pending);
-  if (!pending.searches.empty()) {
-    step_ = Step::kEntryDots;
-    const DotSearch& search = pending.searches.back();
-    const std::string prefix =
-        entry_dots_prefix(pending.key.bucket, pending.key.key, search.subkey);
-    ReadRequest request = point_read(data_family, Table::kEntryDots,
-                                     prefix + dot_name({search.replica, search.from}));
-    request.end = record_key(bounds_.id, Table::kEntryDots,
-                             prefix + dot_name({search.replica, search.last + 1}));
-    // Older dots are optional, and each may add as many entries again.
-    const bool is_large = pending.subkeys.size() >= bounds_.body.max_entries;
-    request.limit_records = is_large ? 1 : bounds_.body.max_entry_dots;
-    return request;
+  while (!pending.searches.empty() ||
+         (pending.unread_dots.empty() && !pending.unsearched_subkeys.empty())) {
+    if (pending.searches.empty()) {
+      plan_searches(pending);
+    } else if (std::optional<ReadRequest> request = continue_search(data_family)) {
+      return request;
+    }
   }
   if (pending.omits_dots && !pending.has_read_purges) {
     step_ = Step::kPurges;
@@ -158,20 +149,47 @@ std::optional<ReadRequest> CausalDelta::read_for_pending_key(Family data_family)
                     entry_name(pending.key.bucket, pending.key.key, subkey_));
 }
 
+// Returns the next read of the current search, or nullopt if `index_rows_` has served it.
+std::optional<ReadRequest> CausalDelta::continue_search(Family data_family) {
+  const PendingKey& pending = pending_keys_[next_pending_];
+  const DotSearch& search = pending.searches.back();
+  ReadRequest request =
+      point_read(data_family, Table::kEntryDots, key_begin(pending.key.bucket, pending.key.key));
+  const std::string prefix = request.begin;
+  request.begin = prefix + search.subkey + dot_name({search.replica, search.from});
+  request.end = prefix + search.subkey + dot_name({search.replica, search.last + 1});
+  // Older dots are optional, and each may add as many entries again.
+  const bool is_large = pending.subkeys.size() >= bounds_.body.max_entries;
+  request.limit_records = is_large ? 1 : bounds_.body.max_entry_dots;
+  if (const std::optional<ReadResult> result = index_rows_.find(request)) {
+    consume_entry_dots(*result);
+    return std::nullopt;
+  }
+  // A few entries may be far apart, with many trimmed rows between them that the disk has to skip.
+  const bool is_wide = pending.unsearched_subkeys.size() >= bounds_.body.max_entry_dots;
+  step_ = is_wide && search.newest == 0 ? Step::kIndexRows : Step::kEntryDots;
+  if (step_ == Step::kEntryDots) return request;
+  return index_rows_.extend(
+      std::move(request), prefix_end(prefix + *pending.unsearched_subkeys.rbegin()),
+      std::min(bounds_.body.max_entries, bounds_.body.max_bytes / prefix.size()));
+}
+
+// The searches run in the order of the index.
 void CausalDelta::plan_searches(PendingKey& pending) const {
   for (const crdt::VnodeClock::Replica& replica : clock_->replicas()) {
     if (bounds_.receiver_dots.covers(replica)) continue;
-    pending.searches.push_back({pending.unsearched_subkeys.back(), replica.id,
+    pending.searches.push_back({*pending.unsearched_subkeys.begin(), replica.id,
                                 bounds_.receiver_dots.base_of(replica.id) + 1,
                                 clock_->highest_of(replica.id)});
   }
-  pending.unsearched_subkeys.pop_back();
+  std::ranges::reverse(pending.searches);
+  pending.unsearched_subkeys.erase(pending.unsearched_subkeys.begin());
 }
 
 // A register's dots are looked up only after its entry has been read.
 void CausalDelta::add_subkey(PendingKey& pending, const std::string& subkey) {
   if (pending.subkeys.insert(subkey).second && !crdt::is_single_value(subkey))
-    pending.unsearched_subkeys.push_back(subkey);
+    pending.unsearched_subkeys.insert(indexed_subkey(subkey));
 }
 
 void CausalDelta::add_found_dot(const Dot& dot) {
@@ -189,6 +207,9 @@ absl::Status CausalDelta::consume(const ReadResult& result, const Configuration&
       return consume_requested(result, configuration);
     case Step::kEntryDots:
       consume_entry_dots(result);
+      break;
+    case Step::kIndexRows:
+      index_rows_.store(result);
       break;
     case Step::kPurges:
       pending_keys_[next_pending_].has_read_purges = true;
@@ -310,7 +331,7 @@ absl::Status CausalDelta::consume_entry(const ReadResult& result) {
     // A register's live dot supersedes all other dots that touched it, so only that dot is needed.
     // This avoids range reads of the index.
     for (const crdt::LiveDot& live : entry->live) add_found_dot(live.dot);
-    if (entry->live.empty()) pending.unsearched_subkeys.push_back(subkey_);
+    if (entry->live.empty()) pending.unsearched_subkeys.insert(indexed_subkey(subkey_));
   }
   pending.key.entries.push_back(KeyEntry{std::move(subkey_), std::move(entry)});
   return absl::OkStatus();

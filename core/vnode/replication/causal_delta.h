@@ -32,6 +32,7 @@
 #include "core/env/disk.h"
 #include "core/storage/record_keys.h"
 #include "core/vnode/replication/body_size.h"
+#include "core/vnode/replication/read_ahead.h"
 #include "core/vnode/state/dot_log.h"
 
 namespace vordb::pb {
@@ -98,7 +99,7 @@ class CausalDelta {
   // A search of the log's index for the dots of one replica that touched one entry. It reads one
   // page of the oldest dots. If there are more, it finds the newest by probing back from `last`.
   struct DotSearch {
-    std::string subkey;
+    std::string subkey;  // as an indexed_subkey()
     crdt::ReplicaId replica;
     uint64_t from = 0;    // first counter of the next read
     uint64_t last = 0;    // upper bound on the counters that touched the entry
@@ -111,7 +112,8 @@ class CausalDelta {
     Key key;
     absl::btree_set<std::string> subkeys;  // the required entries found so far
     absl::btree_set<crdt::Dot> found_dots;
-    std::vector<std::string> unsearched_subkeys;  // `subkeys` whose dots have not been looked up
+    // The indexed_subkey() of each entry whose dots have not been looked up.
+    absl::btree_set<std::string> unsearched_subkeys;
     std::vector<DotSearch> searches;
     std::vector<crdt::Dot> unread_dots;  // `found_dots` whose log record has not been read
     size_t bytes = 0;                    // approximate size in a message
@@ -123,14 +125,16 @@ class CausalDelta {
                  bytes, omits_dots, has_read_purges)
   };
   // The subject of the read in progress: the vnode clock, the log records of requested dots, a
-  // DotSearch, the key's purges, the log record of a dependency, or an entry.
-  enum class Step : uint8_t { kBase, kRequested, kEntryDots, kPurges, kRecord, kEntry };
+  // DotSearch, the rows for several of those, the key's purges, the log record of a dependency, or
+  // an entry.
+  enum class Step : uint8_t { kBase, kRequested, kEntryDots, kIndexRows, kPurges, kRecord, kEntry };
 
   explicit CausalDelta(const Bounds& bounds) : bounds_(bounds) {}
 
   ReadRequest point_read(Family data_family, Table table, std::string_view name) const;
   ReadRequest read_requested(Family data_family);
   std::optional<ReadRequest> read_for_pending_key(Family data_family);
+  std::optional<ReadRequest> continue_search(Family data_family);
   void plan_searches(PendingKey& pending) const;
   static void add_subkey(PendingKey& pending, const std::string& subkey);
   void add_found_dot(const crdt::Dot& dot);
@@ -153,6 +157,7 @@ class CausalDelta {
   std::vector<PendingKey> pending_keys_;   // the keys of the requested dots
   absl::btree_map<std::pair<BucketId, std::string>, size_t> index_of_key_;  // into `pending_keys_`
   size_t next_pending_ = 0;  // index of the key being collected
+  ReadAhead index_rows_;
   std::vector<Key> finished_keys_;
   BodySize size_;                             // size of `finished_keys_`
   absl::btree_set<crdt::Dot> included_dots_;  // dots of `finished_keys_`, and `void_dots_`
@@ -160,7 +165,7 @@ class CausalDelta {
   std::optional<crdt::Dot> first_unlogged_dot_;
   VORDB_FIELDS(CausalDelta, bounds_, step_, clock_, remaining_dots_, requested_size_,
                requested_entries_, run_length_, dot_, subkey_, pending_keys_, index_of_key_,
-               next_pending_, finished_keys_, size_, included_dots_, void_dots_,
+               next_pending_, index_rows_, finished_keys_, size_, included_dots_, void_dots_,
                first_unlogged_dot_)
 };
 

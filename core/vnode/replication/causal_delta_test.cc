@@ -90,14 +90,17 @@ struct Fixture : vordb::vnode::VnodeRecords {
   void store(BucketId bucket, const std::string& key, const std::string& subkey, uint64_t counter) {
     put_entry(entry_name(bucket, key, subkey), dot(counter));
   }
-  absl::Status collect(CausalDelta& causal_delta) const {
+  absl::Status collect(CausalDelta& causal_delta) {
     while (const std::optional<ReadRequest> request = causal_delta.next_read(kData)) {
-      absl::Status status = causal_delta.consume(read(*request), configuration);
+      const ReadResult result = read(*request);
+      range_reads += !request->is_point();
+      rows += result.records.size();
+      absl::Status status = causal_delta.consume(result, configuration);
       if (!status.ok()) return status;
     }
     return absl::OkStatus();
   }
-  CausalDelta collect_dots(const std::vector<uint64_t>& counters) const {
+  CausalDelta collect_dots(const std::vector<uint64_t>& counters) {
     std::vector<Dot> wanted;
     wanted.reserve(counters.size());
     for (const uint64_t counter : counters) wanted.push_back(dot(counter));
@@ -107,6 +110,8 @@ struct Fixture : vordb::vnode::VnodeRecords {
   }
 
   Configuration configuration;
+  size_t range_reads = 0;
+  size_t rows = 0;  // returned by all reads
 };
 
 std::vector<uint64_t> counters_of(const CausalDelta::Key& key) {
@@ -271,6 +276,27 @@ TEST_CASE("causal delta: dots with many entries are sent a few at a time") {
     std::vector<uint64_t> expected{1, 2};
     if (bucket == kExpiring) expected.push_back(50);  // the newest dot of the expiry entry
     CHECK(counters_of(causal_delta.keys().at(0)) == expected);
+  }
+}
+
+TEST_CASE("causal delta: adjacent entries share the reads of the index, and others add few rows") {
+  constexpr uint64_t kEntries = 200;
+  for (const uint64_t spacing : {1, 100}) {
+    Fixture c;
+    c.set_clock(1 + kEntries * spacing);
+    // Every element has a dot of its own. Dot 1 touches some of them, and so requires their dots.
+    std::vector<std::string> touched;
+    std::vector<uint64_t> expected{1};
+    for (uint64_t i = 0; i < kEntries * spacing; ++i) {
+      c.log(2 + i, kNoTtl, "k", elements({std::to_string(i)}));
+      if (i % spacing != 0) continue;
+      touched.push_back(std::to_string(i));
+      expected.push_back(2 + i);
+    }
+    c.log(1, kNoTtl, "k", elements(touched));
+    CHECK(counters_of(c.collect_dots({1}).keys().at(0)) == expected);
+    CHECK(c.rows < 25 * kEntries);
+    if (spacing == 1) CHECK(c.range_reads < kEntries / 10);
   }
 }
 
