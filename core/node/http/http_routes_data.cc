@@ -198,6 +198,9 @@ HttpRoute finish_data_route(HttpEcho echo, const Problem& problem, pb::Request* 
   }
   ClientRequest request;
   if (auto error = codec.convert(message, &request)) {
+    // HTTP clients do not know the message type in "GetRequest.key: must be valid UTF-8".
+    if (const size_t dot = error->message.find('.'); dot < error->message.find(' '))
+      error->message.erase(0, dot + 1);
     routed.response = to_http(routed.echo, ClientReply::from_error(std::move(*error)));
     return routed;
   }

@@ -135,6 +135,7 @@ TEST_CASE("http routes: an error names the path, the value or the position that 
   CHECK(names(route_request("PATCH", "/buckets/b", R"({"consistency":"strong"})"), "'strong'"));
   CHECK(names(route_request("POST", "/buckets", R"({"name":"b","consistency":"x"})"), "'x'"));
   CHECK(names(route_request("PUT", "/kv/k", R"({"value":"v"])"), "byte 13"));
+  CHECK(names(route_request("GET", "/kv/%ff"), "\"key: must be valid UTF-8"));
 }
 
 TEST_CASE("http routes: an overlong bucket name is reported as not found") {
