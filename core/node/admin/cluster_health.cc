@@ -251,8 +251,8 @@ class HealthEvaluator {
     if (!health.observation.is_reachable()) {
       warn("members", name, fmt::format("{} does not respond at {}.", name, health.member.address),
            fmt::format(
-               "On its host, run `systemctl status vordb` and `journalctl -u vordb`, and check the "
-               "network.{}",
+               "Check its process, its log and the network. With systemd, run "
+               "`systemctl status vordb` and `journalctl -u vordb` on its host.{}",
                has_majority()
                    ? " If its disk is lost, start it with an empty data directory and seed_nodes."
                    : ""));
