@@ -79,7 +79,7 @@ if(VORDB_SIMULATOR)
     UNOPTIMIZED explore/counterexample_replay explore/explorations explore/models export/
                 flight/call_collector flight/flight_timeline flight/key_filter replay/blame
                 replay/debugger replay/golden replay/shrink.cc replay/signature replay/timeline
-                report/ scenario/
+                report/ "scenario/(random|scenario|scripted|settings|step)"
     PUBLIC vordb_core_testing vordb_node vordb_tool
            SQLite::SQLite3 absl::time)
   vordb_embed(vordb_sim vordb::sim::page_files sim/report/*.html sim/report/*.css sim/report/*.js)

@@ -129,15 +129,15 @@ std::vector<StoredKey> find_lost_keys(const SimDiskImage& lost, const Configurat
       keys.insert({bucket->config.name, std::string(key)});
   };
   for (const auto& [id, clock] : stored_clocks(lost)) {
+    const StoredReplica replica(lost, id, clock);
+    const auto covers_replica = [&replica, id = id](const auto& stored) {
+      return stored.contains(id) && stored.at(id).covers(replica.clock);
+    };
+    if (!replica.is_partial_copy() && std::ranges::any_of(clocks, covers_replica)) continue;
     std::vector<StoredReplica> others;
     for (size_t i = 0; i < survivors.size(); ++i) {
       if (clocks[i].contains(id)) others.emplace_back(*survivors[i], id, clocks[i].at(id));
     }
-    const StoredReplica replica(lost, id, clock);
-    if (!replica.is_partial_copy() && std::ranges::any_of(others, [&](const StoredReplica& other) {
-          return other.clock.covers(replica.clock);
-        }))
-      continue;
     for (const std::string_view entry : find_lost_entries(replica, others)) {
       vnode::EntryName name;
       vnode::parse_entry_name(entry, &name);
