@@ -23,7 +23,7 @@ void ClusterHarness::add_node() {
   NodeOptions own = options;
   own.node_id = "n" + std::to_string(node + 1);
   own.address = address_of_node(node);
-  if (node > 0) own.seed_nodes = {address_of_node(node - 1)};
+  if (node > 0 && own.seed_nodes.empty()) own.seed_nodes = {address_of_node(node - 1)};
   rejections_.emplace_back();
   const absl::Status started = restart(create_node(std::move(own)));
   VORDB_ASSERT(started.ok(), "a node failed to start on an empty disk");

@@ -23,11 +23,12 @@ class ClusterHarness : public TestCluster {
 
   ClusterHarness();
 
-  // Options for nodes added from now on; the name, address and seed nodes are set per node. The
-  // background intervals default to short values.
+  // Options for nodes added from now on; the name and address are set per node. The background
+  // intervals default to short values.
   NodeOptions options = small_node_options(kShards);
 
-  // Adds a node. The first node bootstraps the cluster; later nodes join via the previous node.
+  // Adds a node. The first node bootstraps the cluster; later nodes join via the seed nodes in
+  // `options`, or else via the previous node.
   void add_node();
   NodeNumber number(size_t node) const { return NodeNumber(node + 1); }
 

@@ -675,6 +675,25 @@ TEST_CASE("F4: the lost majority stops acknowledging writes when it returns") {
   c.write_keys(3);
 }
 
+TEST_CASE("F4: a member that only the lost majority has admitted stops too") {
+  Sites c("bbaaa");
+  c.cut_wan();
+  c.run_for(10'000);
+  c.add('a');
+  c.run_for(20'000);
+  REQUIRE(c.count(5, Operation::kPut, ClientReply::Kind::kOk) == kKeys);
+  REQUIRE(c.force(0, "b") == "");
+  SUBCASE("its member number is unused") {}
+  SUBCASE("the survivors have assigned its member number again") {
+    c.options.seed_nodes = {c.configuration(0).member(1)->address};
+    c.add('b');
+    REQUIRE(c.shard(6).node() == c.shard(5).node());
+  }
+  c.heal();
+  CHECK(c.count(5, Operation::kPut, ClientReply::Kind::kOk) == 0);
+  c.write_keys(0);
+}
+
 TEST_CASE("F4: a removed node can be forced to export its data, and the cluster continues") {
   Sites c("aab");
   c.cut_wan();

@@ -47,18 +47,17 @@ bool reaches_majority(const Context& ctx, bool counts_clones = false) {
 // could otherwise go on acknowledging writes that never merge (F4).
 bool notify_former_member(const pb::PeerMessage& message, Context& ctx) {
   const std::vector<uint64_t>& former = ctx.config().former_clusters;
-  const Member* sender = ctx.config().member(message.from_node());
-  if (!sender || std::find(former.begin(), former.end(), message.cluster()) == former.end())
-    return false;
+  if (std::find(former.begin(), former.end(), message.cluster()) == former.end()) return false;
   const pb::ClusterMessage& received = message.cluster_message();
   if (!received.has_handshake()) return true;  // these are sent to all unresponsive members
-  // A survivor may have yet to install the result, unless it runs from an earlier backup.
-  if (sender->status != MemberStatus::kRemoved &&
-      !ctx.handshakes.is_from_stale_disk(sender->node, received.handshake()))
+  // A survivor may have yet to install the result, unless it runs from an earlier backup. An
+  // outsider was admitted by the lost members alone.
+  if (!is_from_outsider(message, ctx.config()) && ctx.config().is_member(message.from_node()) &&
+      !ctx.handshakes.is_from_stale_disk(message.from_node(), received.handshake()))
     return true;
   pb::ClusterMessage body;
   body.mutable_force_notice()->set_former_cluster(message.cluster());
-  body.mutable_force_notice()->set_member_nonce(sender->nonce);
+  body.mutable_force_notice()->set_member_nonce(received.handshake().member_nonce());
   ctx.send_to(received.handshake().address(), std::move(body));
   return true;
 }
