@@ -123,7 +123,10 @@ std::vector<uint32_t> SimOperator::members() const {
   std::vector<uint32_t> found = machines_in_service();
   std::erase_if(found, [&](uint32_t machine) {
     const Machine& one = machines_[machine];
-    return !one.configuration || one.is_restored || !latest->is_member(one.number);
+    if (!one.configuration || one.is_restored || !latest->is_member(one.number)) return true;
+    // A forced recovery may assign a number again that only the lost members knew.
+    const Member* own = one.configuration->member(one.number);
+    return own && own->nonce != latest->member(one.number)->nonce;
   });
   return found;
 }
