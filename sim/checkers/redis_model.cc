@@ -168,9 +168,9 @@ std::optional<RedisValue> RedisModel::run(const RedisCommand& command, RedisTime
   return std::nullopt;
 }
 
-size_t RedisModel::transaction_members() const {
+size_t RedisModel::transaction_members(const RedisCommand& next) const {
   size_t most = 0;
-  for (const RedisCommand& command : transaction_.value_or(std::vector<RedisCommand>())) {
+  for (const RedisCommand& command : transaction_.value_or(std::vector<RedisCommand>{next})) {
     const size_t position = command[0].starts_with("EVAL") ? 3 : 1;
     for (const RedisKeys& keys : states_) {
       const auto key = command.size() > position ? keys.find(command[position]) : keys.end();

@@ -86,8 +86,8 @@ class RedisModel {
   // Discards the open transaction, if any.
   void discard_transaction() { transaction_.reset(); }
   // The number of members of the largest key that the open transaction names first in a
-  // command.
-  size_t transaction_members() const;
+  // command. Without a transaction, that of the key of `next`.
+  size_t transaction_members(const RedisCommand& next) const;
   size_t state_count() const { return states_.empty() ? SIZE_MAX : states_.size(); }
   size_t member_count() const;  // in the first state that has any
   std::string describe() const;

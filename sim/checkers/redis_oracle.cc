@@ -45,8 +45,12 @@ bool check_private_keys(const RedisExchange& exchange, size_t max_members, Redis
   const RedisModel initial = model;
   for (size_t i = 0; i < exchange.replies.size(); ++i) {
     const RedisValue& actual = exchange.replies[i];
+    const RedisCommand& command = exchange.commands[i];
+    const bool is_aborted =
+        actual.is_error("EXECABORT") || (command[0].starts_with("EVAL") && actual.is_error("ERR") &&
+                                         actual.text.find("too much data") != std::string::npos);
     if (is_redis_rejection(actual) ||
-        (actual.is_error("EXECABORT") && model.transaction_members() > max_members)) {
+        (is_aborted && model.transaction_members(command) > max_members)) {
       model.discard_transaction();
       continue;
     }
@@ -57,7 +61,7 @@ bool check_private_keys(const RedisExchange& exchange, size_t max_members, Redis
       return false;
     }
     if (is_redis_failure(actual) || model.state_count() > RedisModel::kMaxStates) return false;
-    const auto expected = model.execute(exchange.commands[i], exchange.time, &actual);
+    const auto expected = model.execute(command, exchange.time, &actual);
     findings.record_check(Property::kRedisSequential, true);
     if (!expected) continue;
     findings.record_violation(

@@ -33,8 +33,13 @@ TEST_CASE("redis oracle: a transaction runs after a disconnect only if EXEC was 
   CHECK_FALSE(accepts({exchange("MULTI;SET k 1;EXEC", {}), absent}));
 }
 
-TEST_CASE("redis oracle: only a transaction on a large key may be aborted") {
-  const RedisExchange aborted = exchange("MULTI;DEL s;EXEC", {"+OK", "+QUEUED", "-EXECABORT"});
+TEST_CASE("redis oracle: only a transaction or script on a large key may be aborted") {
+  RedisExchange aborted = exchange("MULTI;DEL s;EXEC", {"+OK", "+QUEUED", "-EXECABORT"});
+  SUBCASE("a transaction") {}
+  SUBCASE("a script") {
+    aborted = exchange("EVAL source 1 s", {"-ERR the command involves too much data"});
+    aborted.commands[0].emplace_back("once DEL s");
+  }
   CHECK(accepts({exchange("SADD s a b c", {":3"}), aborted, exchange("SCARD s", {":3"})}));
   CHECK_FALSE(accepts({exchange("SADD s a b", {":2"}), aborted}));
 }
