@@ -216,7 +216,7 @@ bool HostileClients::advance(FaultHost& host, const ChoiceStream& choices, uint6
       check_memory();
       return true;
     case Kind::kFlood:
-      check_flood(host);
+      check_flood(host, now_us);
       return false;
     case Kind::kEscalation:
       check_escalation();
@@ -247,6 +247,11 @@ void HostileClients::report(Property property, const std::string& text) {
                    " port of n", attack_->node->number(), " ", text));
 }
 
+// The margin of 10% allows for the drift of the node's clock.
+bool HostileClients::may_be_timed_out(uint64_t now_us) const {
+  return now_us >= attack_->start_us + 900 * plan_.idle_timeout_ms;
+}
+
 bool HostileClients::await_idle_timeout(uint64_t now_us) {
   const auto open = size_t(std::ranges::count_if(attack_->connections, [](const Connection& each) {
     return each.socket->node_balance().has_value();
@@ -254,7 +259,7 @@ bool HostileClients::await_idle_timeout(uint64_t now_us) {
   // Before its login, a connection may be closed at any time.
   if (attack_->kind == Kind::kHoard && open < attack_->connections.size() &&
       has_default_limits(plan_) && attack_->node->admin_secret().empty() &&
-      now_us < attack_->start_us + 900 * plan_.idle_timeout_ms)
+      !may_be_timed_out(now_us))
     report(Property::kConnectionLimits, "closes a connection before its idle timeout");
   if (plan_.idle_timeout_ms > kMaxAwaitedTimeoutMs) return false;
   // A damaged request may still have run, until its own timeout.
@@ -350,7 +355,7 @@ void HostileClients::check_memory() {
   }
 }
 
-void HostileClients::check_flood(FaultHost& host) {
+void HostileClients::check_flood(FaultHost& host, uint64_t now_us) {
   const auto open = std::ranges::count_if(attack_->connections, [](const Connection& each) {
     return each.socket->node_balance().has_value();
   });
@@ -358,6 +363,7 @@ void HostileClients::check_flood(FaultHost& host) {
   // The limit of each shard is rounded up.
   if (size_t(open) >= plan_.max_connections + attack_->node->shards().size())
     report(Property::kConnectionLimits, absl::StrCat("keeps ", open, " connections open"));
+  if (may_be_timed_out(now_us)) return;  // a pause of the node has delayed this check
   // Other clients may have had slots that are free again, and connections without a login are
   // evicted.
   const size_t all = host.tcp().accepted_count(attack_->node->number(), attack_->protocol);

@@ -66,7 +66,8 @@ class HostileClients {
   bool await_farewell();
   bool await_eviction();
   void check_memory();
-  void check_flood(FaultHost& host);
+  bool may_be_timed_out(uint64_t now_us) const;
+  void check_flood(FaultHost& host, uint64_t now_us);
   void check_escalation();
   void check_intrusion();
   void report(Property property, const std::string& text);
