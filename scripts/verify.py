@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Runs the five verification layers and all mutants at one commit, and writes docs/testing/results.md.
 
-Each part saves its result in build/verify/COMMIT, so an interrupted run resumes. The exit status is 0 if
-all parts have passed, 1 if one has failed, 2 for an error, and 3 if --minutes has expired.
+Each part saves its result in build/verify/COMMIT, so an interrupted run resumes. COMMIT is the last one that
+changed more than Markdown files, mutants or this script. The exit status is 0 if all parts have passed, 1 if one has
+failed, 2 for an error, and 3 if --minutes has expired.
 """
 
 import argparse
@@ -34,7 +35,7 @@ def stop(status, message):
 class Verification:
     def __init__(self, options):
         self.options, self.deadline = options, time.monotonic() + 60 * options.minutes
-        self.commit = run("git", "rev-parse", "HEAD").stdout[:8]
+        self.commit = run("git", "log", "-1", "--format=%H", "--", ".", ":!*.md", ":!scenarios/mutants", ":!scripts/verify.py").stdout[:8]
         self.first_seed = int(self.commit, 16) if options.first_seed is None else options.first_seed
         self.directory = ROOT / "build/verify" / self.commit
         self.directory.mkdir(parents=True, exist_ok=True)
@@ -142,7 +143,7 @@ def make_page(verification):
         "\nThe seeds repeat an earlier run, after the fixes for its failures. New seeds may therefore fail more often.\n")
     return f"""# Verification results
 
-`make verify` wrote this page at commit `{verification.commit}`. All layers run the production code. [CI](ci.md) repeats parts
+`make verify` wrote this page for the code of commit `{verification.commit}`. All layers run the production code. [CI](ci.md) repeats parts
 of them for every commit, with new seeds. Failures: {'; '.join(verification.failures) or 'none'}.
 {repeated}
 | Layer | Result |
