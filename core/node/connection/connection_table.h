@@ -41,12 +41,12 @@ class ConnectionTable {
   }
 
   // Returns null if the slot is empty or has been reused.
-  Connection* find(uint32_t slot, uint32_t generation) const {
+  std::shared_ptr<Connection> find(uint32_t slot, uint32_t generation) const {
     if (slot >= slots_.size() || slots_[slot].generation != generation) return nullptr;
-    return slots_[slot].connection.get();
+    return slots_[slot].connection;
   }
 
-  // Frees the slot. The connection stays alive while a handler refers to it.
+  // Frees the slot. A connection that releases itself must have another owner until it returns.
   void release(const SlotId& slot_id) {
     Slot& row = slots_[slot_id.slot];
     row.connection.reset();

@@ -77,7 +77,9 @@ void ProtocolServer::reject(StreamPtr socket, Rejection reason) {
 bool ProtocolServer::deliver(ClientId client, ClientReply&& reply) {
   const ClientIdParts parts = parse_client_id(client);
   if (parts.protocol != shared_->protocol) return false;
-  ServerConnection* connection = shared_->table.find(parts.slot, parts.generation);
+  // A closed connection leaves the table while it handles its last reply.
+  const std::shared_ptr<ServerConnection> connection =
+      shared_->table.find(parts.slot, parts.generation);
   return connection != nullptr && connection->complete(parts.sequence, std::move(reply));
 }
 

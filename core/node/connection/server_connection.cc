@@ -2,6 +2,8 @@
 
 #include <vector>
 
+#include "core/base/assert.h"
+
 namespace vordb {
 
 namespace {
@@ -297,6 +299,8 @@ void ServerConnection::check_timeouts(uint64_t now_us) {
 
 void ServerConnection::release_if_unused() {
   if (is_released_ || !is_closed_ || is_reading_ || is_writing_ || has_in_flight()) return;
+  VORDB_SLOW_ASSERT(weak_from_this().use_count() > 1,
+                    "the caller must keep a connection alive when the table releases it");
   is_released_ = true;
   if (is_admitted_) --shared_->admitted_connections;
   shared_->table.release(slot_id_);

@@ -177,7 +177,7 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   }
   NodeActivity& activity() const { return shared_->access.activity; }
   uint64_t steady_us() const { return shared_->loop.system.steady_us(); }
-  // Call this last in complete(): it schedules the write, and may destroy a closed connection.
+  // Call this last in complete(): it schedules the write, or releases a closed connection.
   void after_complete();
   void flush();
   // Charges the connection's memory, including in_flight_bytes_, to the budget of the server.
