@@ -67,6 +67,7 @@ void Inspection::start(std::vector<SimNode*> nodes) {
       check_pubsub();
       check_logins();
       check_frames();
+      check_killed_clients();
       check_drain();
     } catch (const InspectionFailed&) {
       tool_.inform("the inspection has failed");
@@ -337,6 +338,24 @@ void Inspection::check_frames() {
   }
   require(!connection->receive(&response).ok() && connection->has_ended,
           "keeps a connection after an oversized frame");
+}
+
+// Only the node can close a connection that has requests in flight. If its client disconnects, the
+// connection stays open until they have completed.
+void Inspection::check_killed_clients() {
+  property_ = Property::kConnectionLimits;
+  SimNode& node = pick_node();
+  const Connection killer = connect(node, Protocol::kRedis);
+  for (const RedisCommand& command : {RedisCommand{"GET", "inspected"}, RedisCommand{"DBSIZE"}}) {
+    const Connection victim = connect(node, Protocol::kRedis);
+    victim->socket->send(to_resp({"CLIENT", "ID"}));
+    const RedisCommand kill = {"CLIENT", "KILL", "ID", receive(*victim).substr(1)};
+    victim->socket->send(to_resp(command));
+    expect(*killer, kill, ":1");
+    receive(*victim);  // the reply, if it has preceded the kill
+    expect(*victim, {}, "closed");
+    expect(*killer, kill, ":0");
+  }
 }
 
 }  // namespace vordb::sim

@@ -1,5 +1,6 @@
 // Ends a run with conversations whose every reply is known, because the cluster has recovered and
-// has no other clients: reports, plans, a drain, pub/sub, logins and the binary port's framing.
+// has no other clients: reports, plans, a drain, pub/sub, logins, the binary port's framing and
+// CLIENT KILL.
 #pragma once
 
 #include <memory>
@@ -58,6 +59,7 @@ class Inspection {
   void check_logins();
   void check_grants(const User& user);
   void check_frames();
+  void check_killed_clients();
 
   const UserWorkload& users_;
   Chooser& chooser_;
