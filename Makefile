@@ -44,12 +44,19 @@ cmake --preset $(1) --log-level=WARNING -DBUILD_TESTING=ON >/dev/null
 scripts/build.sh $(1) $(JOBS) $(2)
 endef
 
+# Applies a change of ROCKSDB_ROOT to build/release. The preset would also reset the other options.
+define select_rocksdb
+@grep -qx "VORDB_ROCKSDB_ROOT:[A-Z]*=$(ROCKSDB_ROOT)" build/release/CMakeCache.txt || \
+  cmake -B build/release --log-level=WARNING -DVORDB_ROCKSDB_ROOT="$(ROCKSDB_ROOT)" >/dev/null
+endef
+
 # build_server(<targets>): a new build directory is configured without the simulator and the tests, so
 # that it does not need their libraries.
 define build_server
 @scripts/install_deps.sh server
 @test -e build/release/build.ninja || cmake --preset release --log-level=WARNING \
   -DBUILD_TESTING=OFF -DVORDB_SIMULATOR=OFF >/dev/null
+$(select_rocksdb)
 scripts/build.sh release $(JOBS) $(1)
 endef
 
@@ -76,6 +83,7 @@ sites: ## Build and start three sites with network delay, with their data in ./d
 sim: ## Build the simulator, and simulate the loss of a site
 	@scripts/install_deps.sh server sim
 	@test -e build/release/build.ninja || cmake --preset release --log-level=WARNING -DBUILD_TESTING=OFF >/dev/null
+	$(select_rocksdb)
 	@cmake -B build/release --log-level=WARNING -DVORDB_SIMULATOR=ON >/dev/null
 	scripts/build.sh release $(JOBS) vordb-sim
 	build/release/bin/vordb-sim run scenarios/examples/lost-site.json --record build/lost-site.rec
