@@ -31,8 +31,7 @@ record() {
   [ "$status" -ne 2 ]
 }
 
-record "$out/cut.rec" "$scenarios/partitions.json" --seed 1 --set clients.count=6 \
-  --set duration_ms=4000 --set clients.response_deadline_ms=700
+record "$out/cut.rec" "$scenarios/partitions.json" --seed 2 --set clients.response_deadline_ms=1000
 "$bin/vordb-sim" shrink "$out/cut.rec" -o "$out/small.rec" --seconds 120
 record "$out/one.rec" "$scenarios/everything.json" --seed 7 --set duration_ms=1500
 record "$out/two.rec" "$scenarios/everything.json" --seed 7 --set duration_ms=1500 \
