@@ -445,6 +445,14 @@ std::optional<std::string> closest_setting(std::string_view name) {
   if (const Setting* file = find_setting(std::string(name) + "_file")) return file->name;
   std::vector<std::string_view> names;
   for (const Setting& setting : kTable) names.emplace_back(setting.name);
+  // A partial name is a better match than a similar one: `port` does not mean `host`.
+  constexpr size_t kMaxSuggestions = 5;
+  std::vector<std::string_view> completions = names;
+  std::erase_if(completions, [suffix = "_" + std::string(name)](std::string_view other) {
+    return !other.ends_with(suffix);
+  });
+  if (!completions.empty() && completions.size() <= kMaxSuggestions)
+    return absl::StrJoin(completions, " or ", absl::StreamFormatter());
   const std::string_view closest = closest_name(name, names);
   if (closest.empty()) return std::nullopt;
   return std::string(closest);

@@ -105,7 +105,8 @@ std::span<const Setting> settings_table();
 // Returns null if the name is unknown.
 const Setting* find_setting(std::string_view name);
 
-// Returns the setting name most similar to a misspelled `name`, if any is close.
+// Returns the setting name most similar to a misspelled `name`, if any is close. If `name` is the
+// last part of a few settings, returns all of them as "a or b".
 std::optional<std::string> closest_setting(std::string_view name);
 
 // Describes the allowed values, such as "an integer from 1 to 65535".
