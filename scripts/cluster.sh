@@ -73,4 +73,14 @@ for n in $(seq $nodes); do
     sed -n "s/.*\"redis_port\":\([0-9]*\).*/node$n for Redis clients: redis-cli -p \1/p"
 done
 echo "web console: http://localhost:4001/console"
-wait
+
+# The other nodes keep running, so that a failure can be tried out.
+running=("${pids[@]}")
+while [ ${#running[@]} -gt 0 ]; do
+  wait -n "${running[@]}" 2>/dev/null || true
+  for i in "${!running[@]}"; do
+    kill -0 "${running[$i]}" 2>/dev/null && continue
+    echo "node$((i + 1)) has stopped; see $data/n$((i + 1)).log" >&2
+    unset "running[$i]"
+  done
+done
