@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -159,6 +160,11 @@ int blame(const BlameArguments& arguments) {
   const absl::StatusOr<RecordingFile> file =
       load_simulation_recording(arguments.recording, "blame");
   if (!file.ok()) return usage_error(std::string(file.status().message()));
+  const std::optional<RecordedEnd>& end = file->recording.end;
+  if (!arguments.out.empty() && end && end->events > kMaxPageEvents)
+    return usage_error(absl::StrCat(arguments.recording, " has ", end->events,
+                                    " events, but a report is limited to ", kMaxPageEvents,
+                                    "; omit -o, or reduce the run with `vordb-sim shrink`"));
   BlameJob job{arguments, *file};
   if (!parse_option("--forks", arguments.forks, 1, kMaxForks, job.forks) ||
       !parse_option("--seconds", arguments.seconds, 1, kMaxSeconds, job.seconds) ||
