@@ -216,7 +216,7 @@ compilations="release debug clang gcc-release"
 compare_output() {
   local seed=$1 preset
   for preset in $compilations; do
-    if ! limited 600 "build/$preset/bin/vordb-sim" run "$scenario" --seed "$seed" \
+    if ! limited 600 "build/$preset/bin/vordb-sim" run "$scenario" --seed "$seed" --statistics \
       >"$out/$seed.$preset.txt"; then
       echo "seed $seed of $scenario fails on $preset: $out/$seed.$preset.txt"
       return 1

@@ -12,7 +12,6 @@ namespace vordb::sim {
 
 namespace {
 
-constexpr std::string_view kMagic = "VORDBREC";
 constexpr uint32_t kFormat = 1;
 // Blocks and scenarios are far smaller, so a frame that claims more is corrupt.
 constexpr uint32_t kMaxContentBytes = 64 << 20;
@@ -30,7 +29,7 @@ uint64_t checksum_of(std::string_view prefix, std::string_view compressed) {
 }  // namespace
 
 std::string recording_header() {
-  std::string header(kMagic);
+  std::string header(kRecordingMagic);
   append_big_endian(header, kFormat);
   return header;
 }
@@ -51,12 +50,12 @@ std::string pack_frame(FrameKind kind, std::string_view content) {
 }
 
 absl::Status FrameReader::read_header() {
-  if (!bytes_.starts_with(kMagic))
-    return absl::InvalidArgumentError(
-        absl::StrCat("not a recording: the file does not start with ", std::string(kMagic)));
-  pos_ = kMagic.size() + sizeof kFormat;
+  if (!bytes_.starts_with(kRecordingMagic))
+    return absl::InvalidArgumentError(absl::StrCat("not a recording: the file does not start with ",
+                                                   std::string(kRecordingMagic)));
+  pos_ = kRecordingMagic.size() + sizeof kFormat;
   if (bytes_.size() < pos_) return absl::DataLossError("recording is truncated in its header");
-  const uint32_t format = read_big_endian<uint32_t>(bytes_.substr(kMagic.size()));
+  const uint32_t format = read_big_endian<uint32_t>(bytes_.substr(kRecordingMagic.size()));
   if (format == kFormat) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat("unsupported recording format ", format,
                                                  "; this version reads format ", kFormat));

@@ -11,6 +11,9 @@
 
 namespace vordb::sim {
 
+// The first bytes of every recording.
+inline constexpr std::string_view kRecordingMagic = "VORDBREC";
+
 enum class FrameKind : uint8_t { kRun = 1, kBlock = 2, kEnd = 3, kInputs = 4 };
 
 std::string recording_header();

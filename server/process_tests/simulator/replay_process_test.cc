@@ -59,6 +59,27 @@ TEST_CASE("replay: reproduces a run from its recording alone") {
   CHECK(text.out.find("replay: identical to the recording\n") != std::string::npos);
 }
 
+TEST_CASE("run: the long tables are printed only with --statistics") {
+  const RecordedRun recorded("--seed 7");
+  const std::string scenario = kScenario + kShort;
+  for (const std::string& command :
+       {"run " + scenario, "replay " + recorded.file, "swarm " + scenario + "--seeds 7..7"}) {
+    for (const std::string flag : {"", " --statistics"}) {
+      const std::string out = run_command(kSim + command + flag).out;
+      CHECK_MESSAGE((out.find("\nexactly_one_response ") == std::string::npos) == flag.empty(),
+                    out);
+    }
+  }
+}
+
+TEST_CASE("blame: a run that is too long for a report is rejected before the search") {
+  const RecordedRun recorded("--set duration_ms=5000");
+  const ProgramResult result =
+      run_command(kSim + "blame " + recorded.file + " -o " + recorded.dir.path() + "/blame.html");
+  CHECK(result.exit_status == kUsage);
+  CHECK_MESSAGE(result.err.find("omit -o") != std::string::npos, result.err);
+}
+
 TEST_CASE("replay: --until stops the run, and --verbose prints the same lines as --trace") {
   const RecordedRun recorded("--seed 8");
   const std::string trace = recorded.dir.path() + "/trace.txt";
@@ -140,6 +161,8 @@ TEST_CASE("replay: invalid arguments and files are usage errors") {
   check_rejected(recorded.file + " --from-event 5", "--from-event requires --verbose");
   check_rejected(recorded.file + " --verbose --json", "cannot be combined");
   check_rejected("", "recording is required");
+  CHECK(run_command(kSim + "run " + recorded.file).err.find("vordb-sim replay") !=
+        std::string::npos);
   const ProgramResult missing_dir =
       run_command(kSim + "run " + kScenario + kShort + "--record /nowhere/run.rec");
   CHECK(missing_dir.exit_status == kUsage);

@@ -30,6 +30,7 @@ struct ReplayArguments {
   std::string break_at;
   bool verbose = false;  // print every event
   bool json = false;
+  bool statistics = false;
   bool in_process = false;
 
   bool is_in_process() const { return in_process || !break_at.empty(); }
@@ -68,8 +69,9 @@ std::string report_of(const ReplayJob& job, Replay& replay, const RunResult& res
                       uint64_t real_ms) {
   const Replay::Verdict verdict = replay.verdict();
   if (!job.arguments.json)
-    return absl::StrCat(format_report(job.scenario, result, real_ms), "replay: ", verdict.text,
-                        "\n");
+    return absl::StrCat(format_report(job.scenario, result, real_ms),
+                        job.arguments.statistics ? format_statistics(job.scenario, result) : "",
+                        "replay: ", verdict.text, "\n");
   nlohmann::json json = nlohmann::json::parse(to_json(job.scenario, result, real_ms));
   json["replay_is_same"] = verdict.is_match;
   json["replay"] = verdict.text;
@@ -195,6 +197,7 @@ void add_replay(CommandLine& line) {
   command.flag("--verbose", arguments->verbose, "Print the trace of each event");
   command.option("--from-event", arguments->events.from_event,
                  "Start the --verbose output at this event");
+  add_statistics_option(command, arguments->statistics);
   command.flag("--json", arguments->json, "Print the result as JSON");
   command.flag("--in-process", arguments->in_process,
                "Run without a subprocess, for use with a debugger such as gdb");

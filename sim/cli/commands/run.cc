@@ -33,6 +33,7 @@ struct RunArguments {
   std::string trace;
   std::string recording;
   bool json = false;
+  bool statistics = false;
   bool print_scenario = false;
   bool rewrites = false;
   bool in_process = false;
@@ -100,6 +101,7 @@ int run_job(const RunJob& job) {
     return print(json_line(json), code);
   }
   std::string text = format_report(job.scenario, result, real_ms);
+  if (job.arguments.statistics) text += format_statistics(job.scenario, result);
   if (!result.findings.has_no_violations())
     text +=
         format_failure(make_failure(result), 0, run_command_line(job.arguments.scenario, job.seed));
@@ -191,6 +193,7 @@ void add_run(CommandLine& line) {
                  "Record all random decisions in this file, for `replay` and other commands");
   command.flag("--rewrite", arguments->rewrites,
                "Write the actual results of the timeline's steps into the file");
+  add_statistics_option(command, arguments->statistics);
   command.flag("--json", arguments->json, "Print the result as JSON");
   command.flag("--in-process", arguments->in_process,
                "Run without a subprocess, for use with a debugger such as gdb");

@@ -46,6 +46,7 @@ struct SwarmArguments {
   std::string markdown;  // file path; empty: none
   std::string junit;     // file path; empty: none
   bool json = false;
+  bool statistics = false;
   bool is_random = false;
 };
 
@@ -214,7 +215,10 @@ int swarm(const SwarmArguments& arguments) {
       const std::string prefix = job.reports.size() > 1 ? report.scenario.name + ": " : "";
       not_run_error(prefix + describe_incomplete(report.swarm));
     }
-    if (!arguments.json) std::cout << format_report(report.scenario, report.swarm) << std::flush;
+    if (!arguments.json)
+      std::cout << format_report(report.scenario, report.swarm)
+                << (arguments.statistics ? format_statistics(report.scenario, report.swarm) : "")
+                << std::flush;
     report_failures(arguments, job, report);
   }
   const int code = exit_code(job.reports);
@@ -260,6 +264,7 @@ void add_swarm(CommandLine& line) {
   command.option("--markdown", arguments->markdown,
                  "Write a summary in GitHub Markdown to this file");
   command.option("--junit", arguments->junit, "Write the results as JUnit XML to this file");
+  add_statistics_option(command, arguments->statistics);
   command.flag("--json", arguments->json, "Print the results as JSON");
 }
 

@@ -11,6 +11,7 @@
 #include "core/base/utf8.h"
 #include "server/common/read_bytes.h"
 #include "sim/cli/common/output.h"
+#include "sim/replay/recording_frame.h"
 #include "sim/scenario/random_scenario.h"
 
 namespace vordb::sim::cli {
@@ -41,6 +42,9 @@ absl::StatusOr<Scenario> read_scenario_file(const ScenarioArguments& arguments, 
   const int failure =
       arguments.is_random ? 0 : server::read_bytes(arguments.file, kMaxScenarioBytes, &text);
   if (failure == EISDIR) return absl::InvalidArgumentError("is a directory, not a scenario file");
+  if (text.starts_with(kRecordingMagic))
+    return absl::InvalidArgumentError(
+        "is a recording, not a scenario file; repeat its run with `vordb-sim replay`");
   if (failure == EFBIG)
     return absl::InvalidArgumentError(
         absl::StrCat("exceeds the scenario size limit of ", kMaxScenarioBytes, " bytes"));
@@ -61,6 +65,11 @@ absl::StatusOr<Scenario> read_scenario_file(const ScenarioArguments& arguments, 
 void add_override_option(Subcommand& command, std::vector<std::string>& overrides) {
   command.repeated("--set", overrides,
                    "Override a scenario setting with key=value, for example faults.swarm=false");
+}
+
+void add_statistics_option(Subcommand& command, bool& statistics) {
+  command.flag("--statistics", statistics,
+               "Also print tables of the checked properties, the faults and the messages");
 }
 
 absl::StatusOr<Scenario> load_scenario_file(const ScenarioArguments& arguments, uint64_t seed) {

@@ -20,6 +20,7 @@ struct ScenarioArguments {
   bool is_random = false;              // the seed draws the scenario, and `file` is empty
 };
 void add_override_option(Subcommand& command, std::vector<std::string>& overrides);
+void add_statistics_option(Subcommand& command, bool& statistics);
 // Reads the scenario and applies the overrides. Returns NotFound if the file cannot be read, and
 // InvalidArgument if it or an override is invalid. Messages start with the file name. `seed` is
 // used only to draw a random scenario.

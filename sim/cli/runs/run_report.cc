@@ -28,6 +28,10 @@ const char* verdict_of(const RunResult& result) {
   return result.is_interrupted ? "NOT RUN" : to_string(result.outcome);
 }
 
+std::string verdict_line(const Scenario& scenario, const RunResult& result) {
+  return absl::StrCat(scenario.name, " seed ", result.seed, ": ", verdict_of(result), "\n");
+}
+
 std::string milliseconds_text(const DurationSamples& samples, uint64_t percent) {
   if (samples.count() == 0) return "-";
   return absl::StrFormat("%.1f", double(samples.percentile_us(percent)) / 1000);
@@ -167,9 +171,7 @@ Json redis_to_json(const RunResult& result) {
 }  // namespace
 
 std::string format_report(const Scenario& scenario, const RunResult& result, uint64_t real_ms) {
-  const std::string verdict =
-      absl::StrCat(scenario.name, " seed ", result.seed, ": ", verdict_of(result), "\n");
-  std::string out = absl::StrCat(verdict, "hash ", result.hash.hex(), "\n");
+  std::string out = absl::StrCat(verdict_line(scenario, result), "hash ", result.hash.hex(), "\n");
   // A served run has shown its steps already.
   for (const std::string& step :
        scenario.inputs ? std::vector<std::string>() : result.scripted_step_lines)
@@ -199,6 +201,11 @@ std::string format_report(const Scenario& scenario, const RunResult& result, uin
   absl::StrAppendFormat(&out, "%u pipelined (%u of them ordered after the previous call)\n",
                         clients.pipelined, clients.pipeline_waits);
   append_site_tables(out, scenario, result.sites);
+  return out;
+}
+
+std::string format_statistics(const Scenario& scenario, const RunResult& result) {
+  std::string out;
   std::vector<PropertyCount> counts;
   counts.reserve(kPropertyCount);
   for (int property = 0; property < kPropertyCount; ++property)
@@ -229,7 +236,7 @@ std::string format_report(const Scenario& scenario, const RunResult& result, uin
     append_message_table(out, result.messages);
   }
   // The tables are longer than a terminal.
-  return absl::StrCat(out, "\n", verdict);
+  return absl::StrCat(out, "\n", verdict_line(scenario, result));
 }
 
 std::string to_json(const Scenario& scenario, const RunResult& result, uint64_t real_ms) {

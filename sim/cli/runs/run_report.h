@@ -10,7 +10,10 @@
 
 namespace vordb::sim::cli {
 
+// Returns the outcome, the violations, and a summary of the clients' calls.
 std::string format_report(const Scenario& scenario, const RunResult& result, uint64_t real_ms);
+// Returns tables of the properties, faults and messages of the run, followed by its outcome.
+std::string format_statistics(const Scenario& scenario, const RunResult& result);
 // Returns one line, without a newline.
 std::string to_json(const Scenario& scenario, const RunResult& result, uint64_t real_ms);
 

@@ -74,6 +74,11 @@ std::string format_report(const Scenario& scenario, const SwarmResult& swarm) {
                         "%u writes acknowledged, %u with an unknown outcome, "
                         "%u runs ended by corruption\n",
                         swarm.acknowledged_writes, swarm.unknown_outcomes, swarm.nodes_lost);
+  return out;
+}
+
+std::string format_statistics(const Scenario& scenario, const SwarmResult& swarm) {
+  std::string out;
   append_property_table(out, swarm.properties);
   append_fault_header(out);
   for (int kind = 0; kind < kFaultKinds; ++kind) {

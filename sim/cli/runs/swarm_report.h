@@ -30,8 +30,10 @@ const char* verdict(const SwarmResult& swarm);
 // Returns the most severe exit code: kExitViolation, then kExitNotRun, then kExitUnderTested.
 int exit_code(const std::vector<SwarmReport>& reports);
 
-// Returns the statistics of a swarm as text. Use format_failure() for the details of failures.
+// Returns the outcome and the totals of a swarm. Use format_failure() for the details of failures.
 std::string format_report(const Scenario& scenario, const SwarmResult& swarm);
+// Returns tables of the properties, faults, coverage marks and messages of all runs.
+std::string format_statistics(const Scenario& scenario, const SwarmResult& swarm);
 // Returns a summary table with one line per swarm.
 std::string format_summary_table(const std::vector<SwarmReport>& reports);
 nlohmann::json to_json(const SwarmReport& report);
