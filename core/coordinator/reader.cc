@@ -494,7 +494,8 @@ void Reader::handle_quorum_read(OpId op, KeyReadReply&& reply) {
   try_merge_reads(op);
 }
 
-// Returns true if the request has continued or failed, and false if it needs more responses.
+// Returns false if the request only waits for more responses. Otherwise `op` may have become
+// invalid, because even sending a read can renew the ID.
 bool Reader::try_merge_reads(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
@@ -513,7 +514,7 @@ bool Reader::try_merge_reads(OpId op) {
   if (awaits_reachable_owner(pending, turn)) {
     quorum.retry_us = std::min(quorum.retry_us, quorum.reads.all_replicas_until_us);
     if (asks_others) send_reads(op, quorum.sets.owners & ~quorum.reads.responders);
-    return false;
+    return asks_others;
   }
   // Wait until the result includes the writes that the client has seen. The error is for a timeout.
   if (lacks_causal_context(pending)) {
@@ -521,8 +522,9 @@ bool Reader::try_merge_reads(OpId op) {
         ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                     "the replicas have not caught up with the request's causal context", "retry"};
     // preferred_quorum() may have omitted the only owner that has those writes.
-    if (quorum.reads.all_replicas_until_us == 0) send_reads(op, ~quorum.reads.responders);
-    return false;
+    if (quorum.reads.all_replicas_until_us != 0) return false;
+    send_reads(op, ~quorum.reads.responders);
+    return true;
   }
   merge_reads(op);
   return true;

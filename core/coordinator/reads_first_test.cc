@@ -205,6 +205,27 @@ TEST_CASE("coordinator: an owner whose read fails does not execute the mutation"
   check_second_mutates(harness, client);
 }
 
+TEST_CASE("coordinator: a retry that checks a copy (D25) may have to wait for a reservation") {
+  Harness harness({1, 2, 3, 4, 5}, /*self=*/6);
+  BucketConfig bucket = harness.configuration().bucket("orswot 2,2")->config;
+  bucket.name = "five replicas";
+  bucket.replication_n = 5;
+  bucket.write_quorum = bucket.read_quorum = 3;
+  harness.configuration().add_bucket(Bucket{/*id=*/99, bucket});
+  ClientRequest deletion = harness.request(Operation::kDelete, bucket.name);
+  deletion.request_token = "token";
+  const ClientId client = harness.submit(deletion);
+  const auto large_set = Harness::set_state({{std::string(4 << 20, 'e'), kDot1}});
+  for (const NodeNumber node : {2, 3, 4}) {
+    KeyReadReply copy = harness.read_reply(harness.take<KeyRead>(node), node, large_set, {kDot1});
+    copy.is_unverified = true;
+    harness.deliver(copy);
+  }
+  harness.suspect({1});  // ends the wait for the only owner that may execute the mutation
+  harness.advance_ms(5'000);
+  CHECK(harness.has_failed(client, Outcome::kRejected));
+}
+
 TEST_CASE("coordinator: an owner that does not acknowledge its repair is replaced") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kPut, "lww 2,2");
