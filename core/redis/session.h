@@ -98,6 +98,8 @@ class Session {
   // Whether any job has received all replies that it waits for. resume_jobs() continues such jobs.
   bool has_ready_jobs() const;
   void resume_jobs();
+  // Whether a request has outlived all commands. The host must still deliver its reply.
+  bool has_detached_requests() const { return jobs_.empty() && !job_requests_.empty(); }
   // Reports that the client can no longer receive replies. Read-only jobs then end early with an
   // empty reply, and transactions without writes send no more requests. All others run to their
   // end, so the host must keep calling resume_jobs().

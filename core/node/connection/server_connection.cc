@@ -298,7 +298,9 @@ void ServerConnection::check_timeouts(uint64_t now_us) {
 }
 
 void ServerConnection::release_if_unused() {
-  if (is_released_ || !is_closed_ || is_reading_ || is_writing_ || has_in_flight()) return;
+  if (is_released_ || !is_closed_ || is_reading_ || is_writing_ || has_in_flight() ||
+      has_detached_requests())
+    return;
   // The table is one of the owners, until the server is destroyed.
   VORDB_SLOW_ASSERT(shared_->is_stopped || weak_from_this().use_count() > 1,
                     "the caller must keep a connection alive when the table releases it");

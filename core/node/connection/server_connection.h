@@ -128,6 +128,8 @@ class ServerConnection : public Resumable, public std::enable_shared_from_this<S
   virtual bool check_request_timeout(uint64_t /*now_us*/) { return false; }
   // Memory that the parser holds in addition to in_. It counts towards the pre-login limits.
   virtual size_t parser_bytes() const { return 0; }
+  // Whether the backend has yet to reply to a request that no response of the protocol waits for.
+  virtual bool has_detached_requests() const { return false; }
   virtual void on_sent(size_t /*bytes*/) {}
   virtual void on_closed() {}
   // Continues requests that take several steps after the connection has closed.

@@ -66,6 +66,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   }
   size_t parser_bytes() const override { return session_.held_bytes(); }
   void on_sent(size_t) override { update_held_bytes(); }
+  bool has_detached_requests() const override { return session_.has_detached_requests(); }
   void on_closed() override;
   void resume_closed() override;
 

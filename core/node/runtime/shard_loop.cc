@@ -207,8 +207,10 @@ void ShardLoop::submit(ClientRequest&& request) {
 void ShardLoop::on_reply(ClientId client, ClientReply&& reply) {
   if (client == kExitClient) return on_publications_ended_();
   if (drain_) drain_->record(reply, steady_us());
-  // The reply is dropped if the client has disconnected.
-  server(parse_client_id(client).protocol).deliver(client, std::move(reply));
+  const bool is_delivered =
+      server(parse_client_id(client).protocol).deliver(client, std::move(reply));
+  // The generation of a slot wraps around, so a late reply could reach another client.
+  VORDB_SLOW_ASSERT(is_delivered, "a connection must keep its slot until all replies have arrived");
 }
 
 void ShardLoop::open_turn() {
