@@ -234,6 +234,8 @@ class SimNode::Runner final : public ShardRunner, private Network {
   // changes that the call made.
   template <typename Body>
   void call(Body&& body) {
+    VORDB_ASSERT(!is_in_call_, "the flight recorder cannot record a call from within another");
+    is_in_call_ = true;
     Env env = make_env();
     const uint64_t records_read = node_.disk_.records_read();
     const uint64_t script_us = clock_.used_cpu_us();
@@ -244,6 +246,7 @@ class SimNode::Runner final : public ShardRunner, private Network {
     } else {
       body(env);
     }
+    is_in_call_ = false;
     const CpuCost& cost = node_.cpu_cost_;
     node_.charge_cpu(1000 *
                      (cost.event_us + cost.record_us * (node_.disk_.records_read() - records_read) +
@@ -284,6 +287,7 @@ class SimNode::Runner final : public ShardRunner, private Network {
   std::map<ClientId, OpenRequest> open_requests_;
   std::map<ClientId, std::pair<uint32_t, uint32_t>> direct_requests_;  // their client and tag
   uint64_t last_direct_request_ = 0;
+  bool is_in_call_ = false;
 };
 
 struct SimNode::Process final : System, NodePlatform {

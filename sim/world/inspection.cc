@@ -178,6 +178,19 @@ void Inspection::check_drain() {
           "ignores a draining member");
   call(node, "/admin/resume", 200, "{}");
   call(node, "/readyz", 200);
+  // The pipelined request may start only after the shard's call that completes the command.
+  const Connection connection = connect(node, Protocol::kHttp);
+  connection->socket->send(encode_http_request("POST", "/admin/resume", node.admin_secret(), "{}") +
+                           encode_http_request("GET", "/buckets", node.admin_secret(), ""));
+  for (int left = 2; left > 0; --left) {
+    std::optional<HttpResult> result;
+    tool_.await(kReplyTimeoutMs, [&] {
+      result = take_http_response(&connection->input);
+      return result || connection->has_ended;
+    });
+    require(result && result->status == 200,
+            "fails to resume with a pipelined request: " + result.value_or(HttpResult()).body);
+  }
 }
 
 // ---- Pub/sub

@@ -519,7 +519,8 @@ void HttpConnection::on_admin_response(const HttpResponse& response) {
   admin_call_started_ = false;
   last_active_us_ = steady_us();
   respond(ring_.newest_number(), response);
-  resume();
+  // The shard may be on the call stack, so a pipelined request must not start yet.
+  after_complete();
 }
 
 // Serialization of HTTP responses (declared in core/node/http/http_connection.h).
