@@ -171,6 +171,9 @@ void Repairer::check_push_acks(OpId op) {
     if ((quorum.reads.removal_check->contestants & ~holders) != 0 &&
         !is_majority(holders & ~quorum.reads.copies, quorum.sets))
       return;
+    // A responder may have been removed from the cluster during the check.
+    if (!quorum.sets.has_quorum(quorum.reads.responders, quorum.responses_needed))
+      return Reader(*this).begin_quorum_read(renew_id(op));
     // An owner also accepts the push if the sender has received a newer write since it responded.
     // The responses would then be outdated, so a client's read is repeated once.
     if (!quorum.write && !std::exchange(quorum.client_read.has_repeated_read, true))

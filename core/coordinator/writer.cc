@@ -579,7 +579,8 @@ bool Writer::try_write_back_unmodified(OpId op) {
   quorum = &quorum_of(op);
   quorum->stage = Stage::kWritingBack;
   quorum->write->ignore_acks = false;
-  quorum->reads.responders = 0;  // there is no read to repeat
+  quorum->reads.responders = 0;      // there is no read to repeat
+  quorum->reads.removal_check = {};  // it may be sized for earlier owners
   quorum->push.acked_senders.clear();
   quorum->push.entry_holders = held;
   quorum->push.senders = mutator;
