@@ -85,6 +85,10 @@ void JoinDriver::begin(const ClusterChange& change, Context& ctx) {
       return reply(not_empty("the node has non-default buckets"));
     if (!ctx.config().users.empty()) return reply(not_empty("the node has users"));
   }
+  if (is_waiting_to_serve(ctx.service())) {
+    return reply(ClientError{ErrorCode::kNotReady, Outcome::kRejected, "the node is still starting",
+                             "retry"});
+  }
   if (node.is_installing() || !ctx.config_log.queue().is_empty())
     return reply(conflict("a configuration change is in progress"));
   attempt_.emplace(ctx.options(), *seed, ctx.env.random.next() | 1, change.request, ctx.now_us());

@@ -92,6 +92,22 @@ TEST_CASE("membership: a join with data or a bad seed fails and leaves the node 
   CHECK(harness.responses[buckets]->code == ErrorCode::kNotEmpty);
 }
 
+TEST_CASE("membership: a node that has left can join only after the clone check of its start") {
+  MembershipHarness harness(1);
+  grow_to(harness, 3);
+  const uint64_t leave = harness.submit_change(2, Kind::kLeave, "");
+  REQUIRE(harness.run_until(60'000, [&] { return harness.has_response(leave); }));
+  harness.crash(2);
+  harness.start(2);
+  const uint64_t early = harness.submit_change(2, Kind::kJoin, "h0:1");
+  REQUIRE(harness.has_response(early));
+  CHECK(harness.responses[early]->code == ErrorCode::kNotReady);
+  harness.run_ms(200);
+  const uint64_t join = harness.submit_change(2, Kind::kJoin, "h0:1");
+  REQUIRE(harness.run_until(10'000, [&] { return harness.has_response(join); }));
+  CHECK(harness.has_succeeded(join));
+}
+
 TEST_CASE("membership: a leave completes once the handoff is done and a majority has stored it") {
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     CAPTURE(seed);
