@@ -44,7 +44,9 @@ class RebuildController {
   bool request_leave(uint64_t now_us, uint64_t timeout_us);
   // Records the result of that attempt. An earlier process may have had its own attempt approved in
   // an epoch that this one has yet to learn.
-  void record_result(bool is_approved) { is_leaving_ = is_approved || has_earlier_proposal_; }
+  void record_result(bool is_approved) {
+    is_leaving_ = is_corrupt_ && (is_approved || has_earlier_proposal_);
+  }
   // Records that an operator has requested the leave, so the member must not rejoin.
   void record_operator_leave() { is_leaving_ = has_earlier_proposal_ = false; }
 

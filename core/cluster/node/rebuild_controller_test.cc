@@ -43,6 +43,9 @@ TEST_CASE("rebuild: a member that leaves at an operator's request does not rejoi
   rebuild.record_operator_leave();
   CHECK(rebuild.next_action(kLeaving, false) == Action::kClearCorruption);
   CHECK(rebuild.next_action(kUp, false) == Action::kLeave);
+  rebuild.set_corrupt(false);
+  rebuild.record_result(true);  // of an attempt from before the operator's request
+  CHECK_FALSE(rebuild.is_leaving());
 }
 
 TEST_CASE("rebuild: the leave is exclusive until the timeout expires") {
