@@ -27,7 +27,8 @@ bool VersionVector::covers(const VersionVector& other) const {
 
 void VersionVector::raise(const ReplicaId& replica, Number counter) {
   if (counter == 0) return;
-  const auto at = find(components_, replica);
+  const bool is_last = components_.empty() || components_.back().replica < replica;
+  const auto at = is_last ? components_.end() : find(components_, replica);
   if (at == components_.end() || at->replica != replica) {
     components_.insert(at, Component{replica, counter});
   } else if (at->counter < counter) {

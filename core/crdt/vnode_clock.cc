@@ -83,12 +83,19 @@ VersionVector VnodeClock::base() const {
 }
 
 bool VnodeClock::covers(const VnodeClock& other) const {
-  return std::all_of(other.replicas_.begin(), other.replicas_.end(),
-                     [&](const Replica& remote) { return covers(remote); });
+  // Every restart adds a row, so both lists are traversed once instead of searching for each row.
+  auto local = replicas_.begin();
+  for (const Replica& remote : other.replicas_) {
+    while (local != replicas_.end() && local->id < remote.id) ++local;
+    if (!covers(local != replicas_.end() && local->id == remote.id ? &*local : nullptr, remote))
+      return false;
+  }
+  return true;
 }
 
-bool VnodeClock::covers(const Replica& remote) const {
-  const Replica* local = find(remote.id);
+bool VnodeClock::covers(const Replica& remote) const { return covers(find(remote.id), remote); }
+
+bool VnodeClock::covers(const Replica* local, const Replica& remote) {
   if (remote.base > (local ? local->base : 0)) return false;
   return std::all_of(remote.ranges.begin(), remote.ranges.end(),
                      [&](const Range& range) { return contains(local, range); });

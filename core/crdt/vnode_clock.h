@@ -88,6 +88,7 @@ class VnodeClock {
   bool operator==(const VnodeClock&) const = default;
 
  private:
+  static bool covers(const Replica* local, const Replica& remote);
   static bool contains(const Replica* replica, const Range& range);
   static void merge_ranges_into_base(Replica& replica);
   Replica& find_or_insert(const ReplicaId& id);
