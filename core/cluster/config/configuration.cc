@@ -349,6 +349,13 @@ absl::StatusOr<Configuration> create_bucket(const Configuration& current, Bucket
   if (current.bucket(std::string_view(config.name))) {
     return absl::AlreadyExistsError("a bucket with this name already exists");
   }
+  // The configuration and each member's usage report are sent as single messages.
+  constexpr size_t kMaxBuckets = 10'000;
+  if (current.bucket_names.size() >= kMaxBuckets) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("a cluster is limited to ", kMaxBuckets,
+                     " buckets; delete unused ones, or separate data by key prefixes"));
+  }
   return with_bucket(current, successor(current), std::move(config), /*keeps_data=*/true);
 }
 

@@ -75,6 +75,13 @@ TEST_CASE("configuration: a new bucket's ID is its epoch, and the entry links to
   CHECK_FALSE(before.bucket("b"));
   CHECK(absl::IsAlreadyExists(create_bucket(*after, named("b")).status()));
   CHECK(absl::IsInvalidArgument(create_bucket(*after, named("")).status()));
+  Configuration full = *after;
+  for (BucketId id = 100; full.bucket_names.size() < 9'999; ++id)
+    full.add_bucket(Bucket{id, named(std::to_string(id))});
+  full.epoch = 20'000;
+  const auto last = create_bucket(full, named("last"));
+  REQUIRE(last.ok());
+  CHECK(absl::IsInvalidArgument(create_bucket(*last, named("excess")).status()));
 }
 
 TEST_CASE("configuration: a bucket recreated with the same name has a new ID") {
