@@ -432,6 +432,16 @@ void Commands::run_guards(Context& ctx) {
   }
 }
 
+void Commands::abort_all(Context& ctx) {
+  const ClientError error{ErrorCode::kNotReady, Outcome::kRejected,
+                          "the node has joined a cluster meanwhile", ""};
+  for (const GuardedChange& guarded : std::exchange(guarded_changes_, {}))
+    respond(operator_of(guarded.change), error, ctx);
+  for (const PendingFlush& flush : std::exchange(flushes_, {}))
+    respond({Requester::Kind::kClient, flush.change.op, flush.change.shard}, error, ctx);
+  forced_recovery_.abort(ctx);
+}
+
 void Commands::check(const LocalNode& node) const {
   VORDB_ASSERT(node.has_cluster() || guarded_changes_.empty(),
                "a node that is not in a cluster has pending commands");

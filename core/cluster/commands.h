@@ -25,6 +25,9 @@ class Commands {
   void run_guards(Context& ctx);
   // Submits the flushes for which every member has responded, and rejects the overdue ones (C41).
   void run_flushes(Context& ctx);
+  // Rejects all pending commands. Call it when the node is admitted to a cluster, for which they
+  // were not meant.
+  void abort_all(Context& ctx);
 
   ForcedRecovery& forced_recovery() { return forced_recovery_; }
 

@@ -241,6 +241,14 @@ void ForcedRecovery::decide(Context& ctx) {
   command_->retry_us = 0;
 }
 
+void ForcedRecovery::abort(Context& ctx) {
+  if (!command_) return;
+  finish(
+      ClientError{ErrorCode::kConflict, command_->forced ? Outcome::kUnknown : Outcome::kRejected,
+                  "the node has joined a cluster meanwhile", ""},
+      ctx);
+}
+
 void ForcedRecovery::finish(std::optional<ClientError> error, Context& ctx) {
   const Requester requester{Requester::Kind::kOperator, command_->request};
   command_.reset();

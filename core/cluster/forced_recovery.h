@@ -36,6 +36,8 @@ class ForcedRecovery {
   // Repeats unanswered requests, and ends a command that has timed out. `shards` holds the latest
   // report of each shard.
   void tick(std::span<const ShardReport> shards, Context& ctx);
+  // Fails a running command, because its member numbers are those of the node's former cluster.
+  void abort(Context& ctx);
 
   // These handle the messages of both rounds, which may come from another cluster ID.
   void receive(const pb::ForceRequest& request, std::span<const ShardReport> shards, Context& ctx);

@@ -278,6 +278,7 @@ void Membership::step(const DiskEvent& event, Turn& turn) {
       break;
     case WriteKind::kAdmission:
       config_log_.abort_all(ctx);
+      commands_.abort_all(ctx);
       join_.on_admitted(node_);
       bootstrap_ = {};
       rebuild_ = RebuildController(false);

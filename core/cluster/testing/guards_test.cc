@@ -125,6 +125,23 @@ TEST_CASE("guards: force is rejected while a majority is running (C36)") {
   CHECK(execute(harness, 0, Kind::kForce, "", true) == std::nullopt);
 }
 
+TEST_CASE("guards: a pending force does not apply to the cluster that the node joins") {
+  for (uint64_t seed = 1; seed <= 5; ++seed) {
+    MembershipHarness harness(seed);
+    grow_to(harness, 3);
+    const std::string cluster = harness.configuration_of(0).cluster_id;
+    harness.add_node("n4");
+    harness.run_ms(100);
+    const uint64_t force = harness.submit_change(3, Kind::kForce, "", /*accept_loss=*/true);
+    const uint64_t join = harness.submit_change(3, Kind::kJoin, harness.address(0));
+    REQUIRE(harness.run_until(
+        10'000, [&] { return harness.has_response(force) && harness.has_response(join); }));
+    CHECK(harness.has_succeeded(join));
+    CHECK_FALSE(harness.has_succeeded(force));
+    CHECK(harness.configuration_of(0).cluster_id == cluster);
+  }
+}
+
 TEST_CASE("guards: force is rejected on a clone of a running member") {
   MembershipHarness harness(6);
   grow_to(harness, 3);
