@@ -508,16 +508,6 @@ void AdminService::preview_change(PlanRequest request, AdminCallback<PlanInfo> d
 void AdminService::change_cluster(ClusterChange change, AdminCallback<AdminOutcome> done) {
   if (change.kind == ClusterChange::Kind::kJoin)
     return join_via_seed(std::move(change), std::move(done));
-  if (change.kind == ClusterChange::Kind::kResume) activity_.set_draining(false);
-  if (change.kind == ClusterChange::Kind::kStop) {
-    activity_.set_draining(true);
-    // The node is draining in any case.
-    done = [respond = std::move(done)](AdminOutcome outcome) {
-      if (const std::optional<ClientError> error = std::exchange(outcome.error, std::nullopt))
-        outcome.warnings = {"cannot hand over the home replicas of Redis keys: " + error->message};
-      respond(std::move(outcome));
-    };
-  }
   if (change.kind == ClusterChange::Kind::kBucket) {
     done = [this, update = change.bucket, deadline_us = system_.steady_us() + kBucketUpdateUs,
             respond = std::move(done)](AdminOutcome outcome) {
@@ -540,8 +530,28 @@ void AdminService::change_cluster(ClusterChange change, AdminCallback<AdminOutco
   if (change.node.empty() && change.site.empty() && change.survivors.empty())
     change.node = options_.node_id;
   shards_.front()->post([this, change = std::move(change), done = std::move(done)]() mutable {
+    if (change.kind == ClusterChange::Kind::kStop || change.kind == ClusterChange::Kind::kResume)
+      return change_draining(std::move(change), std::move(done));
     submit_change(std::move(change), std::move(done));
   });
+}
+
+void AdminService::change_draining(ClusterChange change, AdminCallback<AdminOutcome> done) {
+  if (is_shutting_down_) {
+    return done(
+        {.error = ClientError{ErrorCode::kNotReady, Outcome::kRejected,
+                              "this node is shutting down", "start it again once it has exited"}});
+  }
+  activity_.set_draining(change.kind == ClusterChange::Kind::kStop);
+  if (change.kind == ClusterChange::Kind::kStop) {
+    // The node is draining in any case.
+    done = [respond = std::move(done)](AdminOutcome outcome) {
+      if (const std::optional<ClientError> error = std::exchange(outcome.error, std::nullopt))
+        outcome.warnings = {"cannot hand over the home replicas of Redis keys: " + error->message};
+      respond(std::move(outcome));
+    };
+  }
+  submit_change(std::move(change), std::move(done));
 }
 
 void AdminService::await_members(uint64_t epoch, uint64_t deadline_us,

@@ -4,6 +4,7 @@
 // configuration, which also runs on shard 0.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <string>
@@ -55,6 +56,9 @@ class AdminService final : public NodeAdmin {
   // thread.
   void complete_command(ClusterChangeReply reply);
 
+  // Rejects all later requests to drain or resume, which would cancel hand_over(). Thread-safe.
+  void begin_shutdown() { is_shutting_down_ = true; }
+
   // Submits ClusterChange::Kind::kStop, without a timeout. Thread-safe.
   void hand_over(AdminCallback<AdminOutcome> done);
 
@@ -85,6 +89,8 @@ class AdminService final : public NodeAdmin {
     std::vector<std::string> warnings;     // the command's losses, for its response
   };
 
+  // Handles ClusterChange::Kind::kStop and kResume. Must be called on shard 0's thread.
+  void change_draining(ClusterChange change, AdminCallback<AdminOutcome> done);
   // Passes a command to the membership actor. Must be called on shard 0's thread.
   void submit_change(ClusterChange change, AdminCallback<AdminOutcome> done);
   // Calls `done` once every member is known to use version `epoch` of the configuration or a later
@@ -138,6 +144,7 @@ class AdminService final : public NodeAdmin {
   PeerLinkPool& peers_;
   NodeActivity& activity_;
   const std::vector<std::unique_ptr<ShardLoop>>& shards_;
+  std::atomic<bool> is_shutting_down_ = false;
   // Accessed only on shard 0's thread.
   std::map<uint64_t, PendingCommand> pending_commands_;
   uint64_t last_request_id_ = 0;

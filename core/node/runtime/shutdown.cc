@@ -39,6 +39,7 @@ void Shutdown::begin_step(uint64_t timeout_ms, EventLoop::Task on_timeout) {
 }
 
 void Shutdown::begin(uint64_t delay_ms) {
+  node_.admin().begin_shutdown();
   NodeActivity& activity = node_.activity();
   activity.set_draining(true);
   const uint64_t since_us = activity.draining_since_us();
