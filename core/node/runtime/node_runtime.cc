@@ -12,8 +12,10 @@ uint32_t per_shard(uint64_t total, uint16_t shards) {
 
 PeerOptions peer_options(const NodeRuntimeOptions& options) {
   PeerOptions peers = options.peers;
-  // A delta or a snapshot page may hold several values of the maximum size.
-  peers.max_message_bytes = 4 * uint64_t{options.max_frame_bytes};
+  // A delta or a snapshot page may hold several values of the maximum size. Stored values can be
+  // larger than a frame, so a small frame limit must not lower the default.
+  peers.max_message_bytes =
+      std::max(peers.max_message_bytes, 4 * uint64_t{options.max_frame_bytes});
   peers.max_connections = per_shard(options.descriptors.peer_connections, options.node.shards);
   peers.max_queue_bytes = std::max(peers.max_queue_bytes, peers.max_message_bytes);
   peers.features = options.node.features;
