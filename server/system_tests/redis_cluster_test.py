@@ -52,6 +52,20 @@ class ClusterTest(RedisTest):
         self.assertEqual(clients[1].pipeline([["SADD", "large", 0]] * 8 + [["DEL", "large"], ["SADD", "large", 0]] * 2),
                          [(":", 0)] * 8 + [(":", 1)] * 4)
 
+    def test_a_value_above_the_frame_limit_replicates(self):
+        clients = self.start(3, "--tcp-max-message-size-mb", "1")
+        clients[0].call("SETRANGE", "large", 6_000_000, "x")
+        for client in clients:
+            self.assertEqual(client.call("GETRANGE", "large", -1, -1), b"x")
+        wait_until("all replicas have the value",
+                   lambda: all(node.metric("vordb_peer_unacknowledged_dots") == 0 for node in self.nodes))
+
+    def test_a_script_accepts_strings_and_arrays_with_the_size_of_a_hash_table(self):
+        (client,) = self.start(1)
+        length = 40 * 2**15 - 25
+        self.assertEqual(client.call("EVAL", "return #ARGV[1]", 0, "x" * length), length)
+        self.assertEqual(client.call("EVAL", "return #ARGV", 0, *["x"] * 81_920), 81_920)
+
     def test_a_shutdown_delivers_the_reply_of_each_executed_command_despite_further_input(self):
         (client,) = self.start(1)
         client.call("SET", "n", 0)

@@ -168,7 +168,7 @@ void push_reply(lua_State* lua, std::string_view& replies) {
   if (type == ':') return lua_pushnumber(lua, double(number));
   if (type == '_') return lua_pushnil(lua);
   if (number < 0) return lua_pushboolean(lua, 0);
-  lua_createtable(lua, type == '*' ? int(number) : 0, 0);
+  push_array(lua, type == '*' ? int(number) : 0);
   for (int i = 1; i <= number; ++i) {
     type == '*' ? lua_pushnumber(lua, i) : push_reply(lua, replies);
     type == '~' ? lua_pushboolean(lua, 1) : push_reply(lua, replies);

@@ -82,7 +82,7 @@ void* Sandbox::allocate(void* sandbox, void* old, size_t old_size, size_t size) 
 
 void Sandbox::charge_new_block(size_t bytes) {
   largest_block_ = std::max(largest_block_, bytes);
-  const size_t nodes = table_nodes(bytes);
+  const size_t nodes = is_allocating_data ? 0 : table_nodes(bytes);
   if (nodes > kMaxTableNodes) {
     budget.abort(script_limit_error("16,384 keys in a table that is not an array"));
   } else if (nodes > kMaxTableNodes / 4) {

@@ -31,6 +31,8 @@ class Sandbox {
   ScriptBudget& budget;
   uint64_t random_state;
   Arena arena;
+  // While set, new blocks are known not to be hash tables, whatever their size.
+  bool is_allocating_data = false;
 
  private:
   static void* allocate(void* sandbox, void* old, size_t old_size, size_t size);
@@ -76,7 +78,18 @@ inline std::string_view check_string(lua_State* lua, int index) {
 }
 
 inline void push_string(lua_State* lua, std::string_view text) {
+  bool& is_data = Sandbox::of(lua).is_allocating_data;
+  is_data = true;  // a failed allocation aborts the script, so the flag then does not matter
   lua_pushlstring(lua, text.empty() ? "" : text.data(), text.size());
+  is_data = false;
+}
+
+// Pushes an empty table with room for `size` elements.
+inline void push_array(lua_State* lua, int size) {
+  bool& is_data = Sandbox::of(lua).is_allocating_data;
+  is_data = true;
+  lua_createtable(lua, size, 0);
+  is_data = false;
 }
 
 // Pushes table[name] without calling a metamethod, and returns its type. `table` must be positive.

@@ -170,7 +170,7 @@ void define_globals(lua_State* lua, RedisLibrary& library, const ScriptInvocatio
   lua_setglobal(lua, "redis");
   for (const auto& [name, values] :
        {std::pair{"KEYS", script.keys}, std::pair{"ARGV", script.arguments}}) {
-    lua_createtable(lua, int(values.size()), 0);
+    push_array(lua, int(values.size()));
     for (size_t i = 0; i < values.size(); ++i) {
       charge(lua, 2);
       push_string(lua, values[i]);
