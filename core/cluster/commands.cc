@@ -56,7 +56,10 @@ std::optional<ClientError> check_leave(const Configuration& current, const Membe
   if (missing.empty()) return std::nullopt;
   const std::string remedy = "first start or remove the members that do not respond";
   Configuration after = current;
-  remove_member(after, member.node);
+  for (const Member& m : current.members) {
+    if (m.node == member.node || (m.status == MemberStatus::kLeaving && contains(live, m.node)))
+      remove_member(after, m.node);
+  }
   if (!has_acceptor_majority(after, live)) {
     return unsafe_change(absl::StrCat("without ", member.node_id,
                                       ", the cluster would lose its majority, because these "
@@ -439,7 +442,7 @@ void Commands::abort_all(Context& ctx) {
     respond(operator_of(guarded.change), error, ctx);
   for (const PendingFlush& flush : std::exchange(flushes_, {}))
     respond({Requester::Kind::kClient, flush.change.op, flush.change.shard}, error, ctx);
-  forced_recovery_.abort(ctx);
+  forced_recovery_.abort(error.message, ctx);
 }
 
 void Commands::check(const LocalNode& node) const {

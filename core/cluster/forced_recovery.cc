@@ -125,8 +125,13 @@ void ForcedRecovery::tick(std::span<const ShardReport> shards, Context& ctx) {
          ctx);
 }
 
-void ForcedRecovery::receive(const pb::ForceRequest& request, std::span<const ShardReport> shards,
-                             Context& ctx) {
+void ForcedRecovery::receive(NodeNumber from, const pb::ForceRequest& request,
+                             std::span<const ShardReport> shards, Context& ctx) {
+  // Two commands would each install their own cluster ID. That of the lower member number wins.
+  if (command_ && request.member_nonce() == ctx.node.member()->nonce) {
+    if (from > ctx.self()) return;
+    abort("another survivor is running a forced recovery", ctx);
+  }
   if (std::optional<pb::ForceReport> report = execute_force_request(request, shards, ctx)) {
     pb::ClusterMessage body;
     *body.mutable_force_report() = *std::move(report);
@@ -241,11 +246,11 @@ void ForcedRecovery::decide(Context& ctx) {
   command_->retry_us = 0;
 }
 
-void ForcedRecovery::abort(Context& ctx) {
+void ForcedRecovery::abort(std::string reason, Context& ctx) {
   if (!command_) return;
   finish(
       ClientError{ErrorCode::kConflict, command_->forced ? Outcome::kUnknown : Outcome::kRejected,
-                  "the node has joined a cluster meanwhile", ""},
+                  std::move(reason), ""},
       ctx);
 }
 

@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "core/api/messages.h"
@@ -36,11 +37,12 @@ class ForcedRecovery {
   // Repeats unanswered requests, and ends a command that has timed out. `shards` holds the latest
   // report of each shard.
   void tick(std::span<const ShardReport> shards, Context& ctx);
-  // Fails a running command, because its member numbers are those of the node's former cluster.
-  void abort(Context& ctx);
+  // Fails the running command, if any.
+  void abort(std::string reason, Context& ctx);
 
   // These handle the messages of both rounds, which may come from another cluster ID.
-  void receive(const pb::ForceRequest& request, std::span<const ShardReport> shards, Context& ctx);
+  void receive(NodeNumber from, const pb::ForceRequest& request,
+               std::span<const ShardReport> shards, Context& ctx);
   void receive(NodeNumber from, const pb::ForceReport& report, Context& ctx);
 
  private:

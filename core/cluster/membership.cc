@@ -152,8 +152,8 @@ void Membership::step(const IncomingMessage& incoming, Turn& turn) {
 
   // Messages from nodes whose identity is in question.
   if (body.has_force_request())
-    return commands_.forced_recovery().receive(body.force_request(), maintenance_.shard_reports(),
-                                               ctx);
+    return commands_.forced_recovery().receive(from, body.force_request(),
+                                               maintenance_.shard_reports(), ctx);
   if (body.has_force_report())
     return commands_.forced_recovery().receive(from, body.force_report(), ctx);
   if (body.has_force_notice()) return outsiders_.receive_notice(from, body.force_notice(), ctx);

@@ -273,7 +273,8 @@ Result remove_members(std::span<const NodeNumber> nodes, bool accept_loss,
   Configuration next = successor(current);
   for (const NodeNumber node : nodes) remove_member(next, node);
   if (!has_ring_members(next))
-    return absl::FailedPreconditionError("the last member cannot be removed");
+    return absl::FailedPreconditionError(
+        "the last member cannot be removed; add another one first");
   if (!accept_loss && loses_data(next, site)) {
     const size_t lost = count_ownerless_partitions(next);
     return absl::FailedPreconditionError(absl::StrCat(

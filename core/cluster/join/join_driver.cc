@@ -89,7 +89,9 @@ void JoinDriver::begin(const ClusterChange& change, Context& ctx) {
     return reply(ClientError{ErrorCode::kNotReady, Outcome::kRejected, "the node is still starting",
                              "retry"});
   }
-  if (node.is_installing() || !ctx.config_log.queue().is_empty())
+  // Until its leave has completed, this node may have the only copy of its removal (C9).
+  const ChangeQueue& queue = ctx.config_log.queue();
+  if (node.is_installing() || !queue.is_empty() || queue.has_pending_leaves())
     return reply(conflict("a configuration change is in progress"));
   attempt_.emplace(ctx.options(), *seed, ctx.env.random.next() | 1, change.request, ctx.now_us());
   attempt_->pause();

@@ -181,6 +181,46 @@ TEST_CASE("guards: a leave does not begin while a member is dead") {
   CHECK(execute(harness, 1, Kind::kLeave, "") == std::nullopt);
 }
 
+TEST_CASE("guards: two leaves cannot make a dead node the only member") {
+  MembershipHarness harness(8);
+  for (const size_t size : {2, 3}) grow_to(harness, size);  // n3 gets the highest member number
+  for (const auto& node : harness.nodes) node->can_catch_up = false;
+  harness.crash(2);
+  harness.submit_change(0, Kind::kLeave, "", /*accept_loss=*/true);
+  REQUIRE(harness.run_until(30'000, [&] {
+    return harness.configuration_of(1).member(1)->status == MemberStatus::kLeaving;
+  }));
+  CHECK(execute(harness, 1, Kind::kLeave, "", true) == ErrorCode::kConflict);
+}
+
+TEST_CASE("guards: a node cannot join another cluster before its removal is stored (C9)") {
+  MembershipHarness harness(8);
+  grow_to(harness, 2);
+  const size_t other = harness.add_node("other");
+  const uint64_t leave = harness.submit_change(0, Kind::kLeave, "");
+  REQUIRE(harness.run_until(30'000,
+                            [&] { return harness.nodes[0]->status() == MemberStatus::kRemoved; }));
+  cut_link(harness, 0, 1);
+  harness.run_ms(500);
+  REQUIRE_FALSE(harness.has_response(leave));
+  CHECK(execute(harness, 0, Kind::kJoin, harness.address(other)) == ErrorCode::kConflict);
+}
+
+TEST_CASE("guards: of two concurrent forces, one succeeds") {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    MembershipHarness harness(seed);
+    grow_to(harness, 5);
+    for (const size_t node : {2, 3, 4}) harness.crash(node);
+    harness.run_ms(10'000);
+    const uint64_t first = harness.submit_change(0, Kind::kForce, "", true, {"n1", "n2"});
+    const uint64_t second = harness.submit_change(1, Kind::kForce, "", true, {"n1", "n2"});
+    REQUIRE(harness.run_until(
+        30'000, [&] { return harness.has_response(first) && harness.has_response(second); }));
+    CHECK((harness.has_succeeded(first) || harness.has_succeeded(second)));
+    CHECK(harness.configuration_of(0).cluster_id == harness.configuration_of(1).cluster_id);
+  }
+}
+
 TEST_CASE("guards: the number of waiting commands is limited") {
   MembershipHarness harness(9);
   grow_to(harness, 3);

@@ -204,8 +204,9 @@ class MembershipHarness {
   void forget_chosen() { chosen_checksums_.clear(); }
 
   uint64_t submit_change(size_t index, ClusterChange::Kind kind, const std::string& subject,
-                         bool accept_loss = false) {
+                         bool accept_loss = false, std::vector<std::string> survivors = {}) {
     ClusterChange change;
+    change.survivors = std::move(survivors);
     change.kind = kind;
     change.request = ++last_request;
     change.node = subject;
