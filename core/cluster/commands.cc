@@ -240,6 +240,10 @@ Requester operator_of(const ClusterChange& change) {
   return {Requester::Kind::kOperator, change.request};
 }
 
+Requester client_of(const BucketChange& change) {
+  return {Requester::Kind::kClient, change.op, change.shard};
+}
+
 void submit_request(ConfigOperation operation, const Requester& requester, Context& ctx) {
   if (auto error = check_membership(ctx)) return respond(requester, std::move(error), ctx);
   if (ctx.node.is_displaced()) {
@@ -320,7 +324,7 @@ void submit_bucket_change(BucketChange change, Context& ctx) {
                    : change.kind == BucketChange::Kind::kFlush
                        ? ConfigOperation::Kind::kFlushBucket
                        : ConfigOperation::Kind::kDeleteBucket;
-  Requester requester{Requester::Kind::kClient, change.op, change.shard};
+  Requester requester = client_of(change);
   if (auto error = check_unopened_database(change, ctx))
     return respond(requester, std::move(error), ctx);
   // The client's next command may go through another node.
@@ -363,7 +367,7 @@ void Commands::run_flushes(Context& ctx) {
       flushes_.push_back(std::move(flush));
     } else {
       ctx.env.mark(Mark::kFlushLacksMember);
-      respond({Requester::Kind::kClient, flush.change.op, flush.change.shard},
+      respond(client_of(flush.change),
               ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
                           "replacing the database would delete the later writes of these "
                           "members, which are stopping or do not respond: " +
@@ -441,7 +445,7 @@ void Commands::abort_all(Context& ctx) {
   for (const GuardedChange& guarded : std::exchange(guarded_changes_, {}))
     respond(operator_of(guarded.change), error, ctx);
   for (const PendingFlush& flush : std::exchange(flushes_, {}))
-    respond({Requester::Kind::kClient, flush.change.op, flush.change.shard}, error, ctx);
+    respond(client_of(flush.change), error, ctx);
   forced_recovery_.abort(error.message, ctx);
 }
 
