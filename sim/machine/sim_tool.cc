@@ -148,10 +148,14 @@ std::optional<HttpResult> SimTool::send_http(const std::string& method, const st
   Connection connection(*this, Protocol::kHttp);
   if (!connection.socket) return std::nullopt;
   connection.socket->send(encode_http_request(method, target, node_->admin_secret(), body));
+  return connection.receive_http(uint64_t(timeout_ms));
+}
+
+std::optional<HttpResult> SimTool::Connection::receive_http(uint64_t timeout_ms) {
   std::optional<HttpResult> result;
-  await(uint64_t(timeout_ms), [&] {
-    result = take_http_response(&connection.input);
-    return result || connection.has_ended;
+  tool_.await(timeout_ms, [&] {
+    result = take_http_response(&input);
+    return result || has_ended;
   });
   return result;
 }

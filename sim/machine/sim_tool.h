@@ -24,6 +24,8 @@ class SimTool final : public ToolEnv {
     void queue(const pb::Request& request) override { output_ += frame_of(request); }
     absl::Status flush() override;
     absl::Status receive(pb::Response* response) override;
+    // Returns nullopt if the connection ends or the timeout expires first.
+    std::optional<HttpResult> receive_http(uint64_t timeout_ms);
 
     std::unique_ptr<ClientSocket> socket;  // null if the connection was refused
     std::string input;

@@ -183,11 +183,7 @@ void Inspection::check_drain() {
   connection->socket->send(encode_http_request("POST", "/admin/resume", node.admin_secret(), "{}") +
                            encode_http_request("GET", "/buckets", node.admin_secret(), ""));
   for (int left = 2; left > 0; --left) {
-    std::optional<HttpResult> result;
-    tool_.await(kReplyTimeoutMs, [&] {
-      result = take_http_response(&connection->input);
-      return result || connection->has_ended;
-    });
+    const std::optional<HttpResult> result = connection->receive_http(kReplyTimeoutMs);
     require(result && result->status == 200,
             "fails to resume with a pipelined request: " + result.value_or(HttpResult()).body);
   }
