@@ -241,8 +241,7 @@ std::string Outsiders::displacement_reason(const LocalNode& node) const {
         displaced_by_,
         " has continued without this node, in a forced recovery. To add this node again, start it "
         "once with --fresh-start and seed_nodes, which deletes its data. To export that data "
-        "first, "
-        "run `vordb-cli cluster force` on it, which creates a separate cluster, and then "
+        "first, run `vordb-cli cluster force` on it, which creates a separate cluster, and then "
         "`vordb-cli dump`");
   }
   if (!can_be_displaced(*node.configuration())) {
