@@ -14,6 +14,7 @@
 #include "core/cluster/identity/handshakes.h"
 #include "core/cluster/identity/outsiders.h"
 #include "core/cluster/join/join_driver.h"
+#include "core/cluster/liveness/liveness.h"
 #include "core/env/marks.h"
 #include "proto/cluster.pb.h"
 
@@ -108,8 +109,12 @@ void ForcedRecovery::tick(std::span<const ShardReport> shards, Context& ctx) {
     }
     if (node == ctx.self()) {
       own_report = execute_force_request(request, shards, ctx);
-    } else {
+    } else if (ctx.liveness.is_reachable(node, ctx)) {
       ctx.send_to(ctx.handshakes.address_of(*member), std::move(body));
+    } else {
+      // No handshake verifies an address across cluster IDs. Other nodes lack the member's nonce.
+      for (const std::string& address : ctx.handshakes.candidate_addresses(ctx))
+        ctx.send_to(address, pb::ClusterMessage(body));
     }
   }
   if (own_report) receive(ctx.self(), *own_report, ctx);

@@ -29,6 +29,13 @@ void ClusterHarness::add_node() {
   VORDB_ASSERT(started.ok(), "a node failed to start on an empty disk");
 }
 
+void ClusterHarness::move_node(size_t node, std::string address) {
+  stop(node);
+  edit(node).options.edit().address = std::move(address);
+  const absl::Status started = restart(node);
+  VORDB_ASSERT(started.ok(), "a node failed to start at its new address");
+}
+
 const ClientReply* ClusterHarness::execute(size_t node, ClientRequest request) {
   const ClientId client = submit(node, std::move(request));
   settle();
@@ -51,7 +58,8 @@ void ClusterHarness::change_cluster(size_t node, const ClusterChange& change) {
 void ClusterHarness::on_send(size_t from, std::optional<size_t> to, const Addressing& addressing,
                              const pb::PeerMessage& message) {
   if (!to || to == paused_node) return;
-  sent_messages.push_back({from, *to, message.SerializeAsString(), addressing.to});
+  sent_messages.push_back(
+      {from, *to, message.SerializeAsString(), addressing.to, addressing.start_id});
   if (link_filter && link_filter(from, *to, message)) return;
   if (!drop_filter || !drop_filter(message)) in_flight_.push_back(sent_messages.back());
 }
@@ -101,7 +109,7 @@ void ClusterHarness::settle() {
       in_flight_.pop_front();
       pb::PeerMessage message;
       VORDB_ASSERT(message.ParseFromString(next.bytes), "an encoded peer message failed to decode");
-      deliver(next.to, {next.member}, message);
+      deliver(next.to, {next.member, next.start_id}, message);
       VORDB_ASSERT(++deliveries < kMaxSettleDeliveries, "livelock: the cluster does not quiesce");
     }
   }

@@ -30,6 +30,8 @@ class ClusterHarness : public TestCluster {
   // Adds a node. The first node bootstraps the cluster; later nodes join via the seed nodes in
   // `options`, or else via the previous node.
   void add_node();
+  // Restarts a node at another address.
+  void move_node(size_t node, std::string address);
   NodeNumber number(size_t node) const { return NodeNumber(node + 1); }
 
   // ---- clients
@@ -47,6 +49,7 @@ class ClusterHarness : public TestCluster {
     size_t to = 0;
     std::string bytes;
     NodeNumber member = 0;  // the addressee; 0: any node at the destination address
+    uint64_t start_id = 0;  // the sender's process
   };
   std::vector<SentMessage> sent_messages;  // all peer messages since a test last cleared it
   // If set, messages for which it returns true are dropped.

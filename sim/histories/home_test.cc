@@ -84,7 +84,8 @@ struct Cluster {
   }
   void withhold_configurations(size_t node) {
     harness.link_filter = [node](size_t, size_t to, const pb::PeerMessage& m) {
-      return to == node && m.has_cluster_message() && !m.cluster_message().has_heartbeat();
+      return to == node && m.has_cluster_message() && !m.cluster_message().has_heartbeat() &&
+             !m.cluster_message().has_handshake();
     };
   }
   // Returns the latest message that `from` has sent to `to` and that satisfies `predicate`.

@@ -626,10 +626,15 @@ TEST_CASE("F2: an interrupted recovery can be repeated through any survivor") {
   };
   CHECK(c.force(3, "b") != "");
   REQUIRE(c.configuration(3).cluster_id != c.configuration(5).cluster_id);
-  c.heal();
   size_t contact = 3;
   SUBCASE("one that has installed the result") {}
   SUBCASE("one that has not") { contact = 5; }
+  SUBCASE("although the other one has moved") { c.move_node(5, "moved:7001"); }
+  SUBCASE("although one that has installed the result has moved") {
+    c.move_node(3, "moved:7001");
+    contact = 5;
+  }
+  c.heal();
   CHECK(c.force(contact, "b") == "");
   c.run_for(20'000);
   for (const size_t node : {3, 4, 5}) {

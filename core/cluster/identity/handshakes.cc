@@ -71,6 +71,20 @@ const std::string& Handshakes::address_of(const Member& member) const {
   return accepted ? accepted->address : member.address;
 }
 
+std::set<std::string> Handshakes::candidate_addresses(const Context& ctx) const {
+  std::set<std::string> addresses = prober_.hints();
+  for (const Member& m : ctx.config().members) {
+    if (m.status != MemberStatus::kRemoved) addresses.insert({m.address, address_of(m)});
+  }
+  addresses.erase(ctx.options().address);
+  return addresses;
+}
+
+void Handshakes::add_candidates(const pb::Handshake& handshake) {
+  prober_.add_hint(handshake.address());
+  for (const std::string& address : handshake.member_addresses()) prober_.add_hint(address);
+}
+
 bool Handshakes::is_from_stale_disk(NodeNumber from, const pb::Handshake& handshake) const {
   const AcceptedProcess* accepted = peer_processes_.find(from);
   return accepted && accepted->id != handshake.heartbeat().start_id() &&
@@ -129,7 +143,6 @@ bool Handshakes::is_missing(const Member& member, const Context& ctx) const {
 }
 
 void Handshakes::probe_missing_members(Context& ctx) {
-  std::set<std::string> addresses = prober_.hints();
   std::set<std::string> reachable;
   // The first message already reports the member's last known process, so that a stale disk is
   // detected even if no response can get through.
@@ -138,8 +151,6 @@ void Handshakes::probe_missing_members(Context& ctx) {
   for (const Member& m : ctx.config().members) {
     if (m.status == MemberStatus::kRemoved) continue;
     ++members;
-    addresses.insert(m.address);
-    addresses.insert(address_of(m));
     if (m.node == ctx.self()) continue;
     expected[address_of(m)] = m.node;
     if (is_missing(m, ctx)) continue;
@@ -147,9 +158,8 @@ void Handshakes::probe_missing_members(Context& ctx) {
     reachable.insert(address_of(m));
   }
   if (present == members) return prober_.clear_hints();
-  for (const std::string& address : addresses) {
-    if (address == ctx.options().address || reachable.contains(address)) continue;
-    send({address, expected[address]}, ctx);
+  for (const std::string& address : candidate_addresses(ctx)) {
+    if (!reachable.contains(address)) send({address, expected[address]}, ctx);
   }
 }
 

@@ -40,6 +40,10 @@ class Handshakes {
   }
   // The verified address of the member, or else its address in the configuration.
   const std::string& address_of(const Member& member) const;
+  // The addresses at which a missing member may be running, including its known one.
+  std::set<std::string> candidate_addresses(const Context& ctx) const;
+  // Adds the sender's address and those of its reachable members to the candidates.
+  void add_candidates(const pb::Handshake& handshake);
   // Whether the sender's disk lacks writes that the member is known to have made.
   bool is_from_stale_disk(NodeNumber from, const pb::Handshake& handshake) const;
   // Persists the fact that the member's process is serving when a heartbeat first shows it.

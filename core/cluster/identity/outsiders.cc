@@ -68,7 +68,11 @@ bool notify_former_member(const pb::PeerMessage& message, Context& ctx) {
 
 void Outsiders::receive_foreign(const pb::PeerMessage& message, NodeNumber addressee,
                                 Context& ctx) {
-  if (!ctx.node.is_member() || notify_former_member(message, ctx)) return;
+  if (!ctx.node.is_member()) return;
+  // The sender may be a survivor of an interrupted forced recovery, at a new address (F2).
+  if (message.cluster_message().has_handshake())
+    ctx.handshakes.add_candidates(message.cluster_message().handshake());
+  if (notify_former_member(message, ctx)) return;
   if (message.cluster_message().has_heartbeat()) {
     tracker_.record(message.cluster(), message.from_node(), ctx.now_us());
     return update_displacement(ctx);
