@@ -617,6 +617,20 @@ TEST_CASE("F1: survivors that have the majority remove the lost site instead") {
   CHECK_FALSE(c.configuration(0).has_several_sites());
 }
 
+TEST_CASE("C25: the removal of a site that has not handed off its writes requires accept_loss") {
+  Sites c("aaabb");
+  c.drop_wan_data();
+  c.write_keys(3);
+  c.change_cluster(0, {.kind = Kind::kLeave, .site = "b"});
+  c.run_for(2'000);
+  REQUIRE(c.configuration(0).member(4)->status == MemberStatus::kLeaving);
+  c.destroy('b');
+  CHECK(c.change(0, {.kind = Kind::kRemove, .site = "b"}).find("accept_loss") != std::string::npos);
+  CHECK(c.change(0, {.kind = Kind::kRemove, .node = "n4"}).find("accept_loss") !=
+        std::string::npos);
+  CHECK(c.change(0, {.kind = Kind::kRemove, .accept_loss = true, .site = "b"}) == "");
+}
+
 TEST_CASE("F2: an interrupted recovery can be repeated through any survivor") {
   Sites c("aaabbb");
   c.destroy('a');

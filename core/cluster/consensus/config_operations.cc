@@ -249,6 +249,16 @@ bool loses_data(const Configuration& next, SiteId site) {
   return false;
 }
 
+// A leaving site has no owners, but its draining members may have the only copies of its writes.
+bool is_draining_site(const Configuration& current, std::span<const NodeNumber> nodes) {
+  const SiteId site = current.site_of(nodes[0]);
+  return std::ranges::any_of(current.partitions, [&](const Partition& partition) {
+    return partition.sites[site].owners.empty() &&
+           std::ranges::find_first_of(partition.draining_owners, nodes) !=
+               partition.draining_owners.end();
+  });
+}
+
 // Counts the partitions in which a bucket has no current owner in any site.
 size_t count_ownerless_partitions(const Configuration& next) {
   uint8_t lowest_n = kMaxReplication;
@@ -275,7 +285,7 @@ Result remove_members(std::span<const NodeNumber> nodes, bool accept_loss,
   if (!has_ring_members(next))
     return absl::FailedPreconditionError(
         "the last member cannot be removed; add another one first");
-  if (!accept_loss && loses_data(next, site)) {
+  if (!accept_loss && (loses_data(next, site) || is_draining_site(current, nodes))) {
     const size_t lost = count_ownerless_partitions(next);
     return absl::FailedPreconditionError(absl::StrCat(
         "acknowledged writes may be lost because too few of their owners would remain",
