@@ -174,6 +174,28 @@ TEST_CASE("D24: the listings and reads of a backup include a record that one dis
   }
 }
 
+TEST_CASE("H12: a backup includes a list element that one disk has lost") {
+  Sites c("aaa");
+  c.create_database();
+  c.redis(0, "RPUSH key first second third");
+  c.run_for(3'000);
+  const size_t home = home_of(c, "key");
+  MemoryDisk::Records kept = entries_of(c, home, "key");
+  REQUIRE(std::erase_if(kept, [](const auto& record) {
+            return record.second.find("second") != std::string::npos;
+          }) == 1);
+  tamper(c, home, "key", kept);
+  ClientReply reply;
+  for (const char* command : {"TYPE key", "LRANGE key 0 -1"}) {
+    ClientRequest request = Sites::redis_request(command);
+    request.all_replicas = true;
+    reply = c.run(home, request);
+    for (int retry = 0; retry < 5 && reply.error.code == ErrorCode::kCorrupt; ++retry)
+      reply = c.run(home, request);
+  }
+  CHECK(reply.value.find("second") != std::string::npos);
+}
+
 TEST_CASE("H12: a home does not build on a record that its disk has lost or reverted") {
   struct Case {
     std::string first, second, part, command, reply;

@@ -76,7 +76,10 @@ uint64_t KeyComparer::begin(const Request& request, const Plan& plan) {
       turn.cache.coverage(request.key_hash, request.bucket, request.key);
   if (cached.is_compared && cached.has_all_members) return 0;
   Selection selection = plan(*bucket).selection;
-  const uint32_t limit = whole_key_limit(selection, cached);
+  // The ranges of a read are not compared, so a backup compares a list as a whole.
+  const uint32_t limit = request.quorums.wants_all && selection.has_ranges
+                             ? kMaxScannedMembers
+                             : whole_key_limit(selection, cached);
   if (selection.is_blind_write || (cached.is_compared && selection.members.empty() && limit == 0))
     return 0;
 
