@@ -7,12 +7,39 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "core/env/vnode_knobs.h"
 #include "sim/histories/sites_harness_test.h"
 
 namespace vordb::sim::read_cost_test {
 
 using namespace sites_harness;  // NOLINT(google-build-using-namespace)
+
+TEST_CASE("O7: an insertion between two pages does not displace the end of a whole key") {
+  const std::string padding(100'000, 'v');
+  const auto read_in_two_pages = [&](const std::string& add, const std::string& insert,
+                                     const std::string& read) {
+    Sites c("a");
+    c.create_database();
+    for (int i = 10; i < 40; ++i) c.redis(0, absl::StrCat(add, " element", i, padding));
+    ClientRequest request = Sites::redis_request(read);
+    const std::string command = request.value;
+    request.value = encode_inline_commands("resume") + command;
+    const std::string first = c.run(0, request).value;
+    const size_t resume = first.find("*9\r\n$6\r\nresume");
+    REQUIRE(resume != std::string::npos);
+    REQUIRE(c.redis(0, insert).starts_with(':'));
+    request.value = first.substr(resume) + command;
+    return c.run(0, request).value;
+  };
+  const std::string linsert = "LINSERT k BEFORE element39" + padding + " new";
+  CHECK(absl::StrContains(read_in_two_pages("RPUSH k", linsert, "LRANGE k 0 -1"), "element39"));
+  CHECK(absl::StrContains(read_in_two_pages("ZADD k 0", "ZADD k 0 element38", "ZRANGE k 0 -1"),
+                          "element39"));
+  CHECK_FALSE(
+      absl::StrContains(read_in_two_pages("RPUSH k", linsert, "LRANGE k 0 29"), "element39"));
+}
 
 TEST_CASE("listing: large values shorten the pages, and are read about once") {
   constexpr size_t kValues = 120;

@@ -25,6 +25,9 @@ struct Route {
   // These two belong to the command, which keeps its counts in them from page to page.
   uint64_t visited = 0;
   uint64_t matched = 0;
+  // Added to `take` when the first page ends. Rows that are inserted between the pages would
+  // otherwise displace the last rows of a range that extends to the end of the key.
+  uint64_t slack = 0;
 };
 
 // A program may begin with this internal command, which lets its only other command end early. The

@@ -22,7 +22,8 @@ constexpr uint32_t kExtensionsBeforeFullLoad = 8;
 
 }  // namespace
 
-IndexRange::IndexRange(int64_t start, int64_t stop, uint64_t size) : before(size) {
+IndexRange::IndexRange(int64_t start, int64_t stop, uint64_t size)
+    : before(size), is_open_ended(start >= 0 && stop == -1) {
   const auto count = int64_t(size);
   start = start < 0 ? std::max<int64_t>(start + count, 0) : start;
   stop = stop < 0 ? stop + count : std::min(stop, count - 1);
@@ -35,8 +36,12 @@ IndexRange::IndexRange(int64_t start, int64_t stop, uint64_t size) : before(size
 // If the opposite end is nearer, the walk starts there, skips to the range's first row, and turns
 // around.
 Route IndexRange::route(bool is_reverse) const {
-  if (before <= length + after) return {.is_reverse = is_reverse, .skip = before, .take = length};
-  return {.is_reverse = !is_reverse, .skip = length + after, .take = length, .turns_around = true};
+  const bool turns_around = before > length + after;
+  return {.is_reverse = is_reverse != turns_around,
+          .skip = turns_around ? length + after : before,
+          .take = length,
+          .turns_around = turns_around,
+          .slack = is_open_ended ? length : 0};
 }
 
 std::optional<IndexRange> parse_index_range(KeyCall& call) {
@@ -126,6 +131,7 @@ uint64_t Walk::rows_to_load() const {
 
 Route Walk::remaining_route() const {
   Route rest = route_;
+  rest.take += std::exchange(rest.slack, 0);
   if (last_ && rest.is_reverse) rest.range.end = sort_key_of(last_->subkey);
   if (last_ && !rest.is_reverse) rest.range.begin = std::string(sort_key_of(last_->subkey)) + '\0';
   return rest;

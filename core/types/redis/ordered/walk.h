@@ -25,6 +25,7 @@ struct IndexRange {
   uint64_t before = 0;
   uint64_t length = 0;
   uint64_t after = 0;
+  bool is_open_ended = false;  // the range is "everything from this index on"
 
   // Returns the route over the range in either order. `is_reverse` counts indexes from the end.
   Route route(bool is_reverse) const;
