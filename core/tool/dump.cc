@@ -238,9 +238,7 @@ class Dumper final : RedisKeyReader {
 
   // Returns false if the key has been deleted or has expired since it was listed.
   bool write_record(const std::string& key, pb::Response& response) {
-    if (response.has_error())
-      require_success(response, fmt::format("read the key {} in the bucket {}", key, bucket()));
-    record_missing_replicas(response);
+    if (!accept_response(key, response)) return false;
     pb::DumpRecord record;
     record.set_key(key);
     if (response.has_value()) {
@@ -281,10 +279,7 @@ class Dumper final : RedisKeyReader {
         is_bucket_deleted_ = true;
         return;
       }
-      if (response.has_error())
-        require_success(
-            response, fmt::format("read the key {} in the bucket {}", calls[index].key, bucket()));
-      record_missing_replicas(response);
+      if (!accept_response(calls[index].key, response)) return;
       RedisReplyParser parser;
       parser.feed(response.value().value());
       std::vector<RedisReply> replies;
@@ -298,6 +293,18 @@ class Dumper final : RedisKeyReader {
     totals().set_skipped_keys(totals().skipped_keys() + 1);
     env_.warn(fmt::format("the key {} in the bucket {} {}, so it is incomplete or missing", key,
                           bucket(), reason));
+  }
+
+  // Returns false if the key is skipped. An operator needs a dump most when keys are damaged.
+  bool accept_response(const std::string& key, const pb::Response& response) {
+    if (response.error().code() == "CORRUPT") {
+      skip_key(key, "differs between its replicas or is corrupt");
+      return false;
+    }
+    if (response.has_error())
+      require_success(response, fmt::format("read the key {} in the bucket {}", key, bucket()));
+    record_missing_replicas(response);
+    return true;
   }
 
   void record_missing_replicas(const pb::Response& response) {

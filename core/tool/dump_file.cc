@@ -68,7 +68,8 @@ std::vector<std::string> trailer_warnings(const pb::DumpTrailer& trailer) {
         " was deleted during the dump. The dump contains only some of the bucket's keys");
   if (trailer.skipped_keys() > 0)
     warnings.push_back(
-        fmt::format("{} keys changed their type during the dump, and are incomplete or missing",
+        fmt::format("{} keys were damaged or changed their type during the dump, and are "
+                    "incomplete or missing",
                     trailer.skipped_keys()));
   return warnings;
 }

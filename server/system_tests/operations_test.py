@@ -333,6 +333,18 @@ class OperationsTest(RedisTest):
             node.metric("vordb_unverified_vnodes") + node.metric("vordb_scrub_unresolved_keys") == 0
             for node in self.nodes))
 
+    def test_a_dump_skips_a_key_whose_replicas_have_no_majority(self):
+        client, _ = self.start(2, "--shutdown-delay-ms", 0)
+        self.nodes[0].cli("check", "--wait")
+        for key in "damaged", "intact":
+            self.assertEqual(client.call("SET", key, f"{key} string"), b"OK")
+            self.assertEqual(self.nodes[0].request("PUT", f"/kv/{key}?w=2", {"value": f"{key} register"}).status, 200)
+        self.nodes[0].cli("dump", "--format", "jsonl")
+        self.restart_all(lambda: [self.lose(self.nodes[0], f"damaged {kind}") for kind in ("string", "register")])
+        output = self.nodes[1].cli("dump", "--format", "jsonl", status=7)
+        for text in "intact string", "intact register", "the key damaged in the bucket redis-0 differs":
+            self.assertIn(text, output)
+
     def test_a_scrub_without_a_replica_does_not_report_earlier_results(self):
         self.start(3, "--shutdown-delay-ms", 0)
         self.nodes[0].cli("check", "--wait")
