@@ -396,6 +396,9 @@ TEST_CASE("access: repeated or numerous grants cannot push one out of the audit 
       request("POST", "/admin/remove", R"({"node_id":"n","accept_loss":true})", auth_as("admin")));
   CHECK(read_http_response(client).status == 200);
   CHECK(f.log.count("n accept_loss") == 1);
+  client.send(request("POST", "/admin/remove", R"({"site":"west"})", auth_as("admin")));
+  CHECK(read_http_response(client).status == 200);
+  CHECK(f.log.count("site=west") == 1);
 }
 
 }  // namespace vordb::io::client_access_test

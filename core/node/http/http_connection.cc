@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/str_join.h"
 #include "core/node/access/remaining_access.h"
 #include "core/node/access/secret_hash.h"
 #include "core/node/http/http_head.h"
@@ -340,8 +341,13 @@ std::string changed_object(const HttpRoute& routed) {
     if (update.ttl_seconds) text += " ttl_seconds=" + std::to_string(*update.ttl_seconds);
     return text;
   }
-  if (change.kind != ClusterChange::Kind::kUser)
-    return change.node + (change.accept_loss ? " accept_loss" : "");
+  if (change.kind != ClusterChange::Kind::kUser) {
+    std::vector<std::string> words = change.survivors;
+    if (!change.node.empty()) words.push_back(change.node);
+    if (!change.site.empty()) words.push_back("site=" + change.site);
+    if (change.accept_loss) words.emplace_back("accept_loss");
+    return absl::StrJoin(words, " ");
+  }
   std::map<std::string, uint32_t> merged;
   for (const Grant& grant : change.user.grants) merged[grant.pattern] |= grant.permissions;
   std::string text = change.user.name;
