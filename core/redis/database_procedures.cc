@@ -242,6 +242,10 @@ Task flush(Job& job, Arguments args) {
       names.push_back(name);
   }
   if (names.empty()) names.push_back(database_name(0));
+  // The coordinator would reject each database separately, and flush the others.
+  for (size_t i = 0; names.size() > 1 && i < names.size(); ++i) {
+    if (!job.try_authorize(Permission::kWrite, names[i])) co_return;
+  }
   std::string error;
   const auto make = [&](size_t i) { return flush_request(job, names[i]); };
   std::vector<size_t> rejected;

@@ -128,6 +128,8 @@ Task run_procedure(Job& job, const QueuedCommand& each) {
   co_await job.yield();
   const ArgumentList arguments = each.arguments();
   const size_t before = job.output.size();
+  // The permission may have been revoked since the command was queued (C31).
+  if (each.command->has(Command::kAdmin) && !job.try_authorize(Permission::kAdmin, "")) co_return;
   co_await job.execute(*each.command, arguments);
   if (each.command->has(Command::kWrites)) co_return;
   const std::string reply = job.output.substr(before);

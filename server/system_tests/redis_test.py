@@ -179,6 +179,40 @@ class CommandTest(RedisTest):
         self.assertRegex(self.connect(node.redis_port, tls=tls).exchange(b"*2\r\n$4\r\nAUTH\r\n$20000\r\n"),
                          b"^-ERR Protocol error: unauthenticated")
 
+    def test_commands_with_several_steps_do_not_evade_permissions_or_limits(self):
+        run(BIN_DIR / "vordb-cli", "secret", self.directory / "admin.secret")
+        node = self.make_node("node", "--admin-secret-file", "admin.secret")
+        node.start()
+        admin = ["--secret-file", self.directory / "admin.secret"]
+        wait_until("the node is ready", lambda: "__default_lww__" in node.cli(*admin, "bucket", "list", status=None))
+        secrets = {name: node.cli(*admin, "user", "create", name, "--grant", grant).split()[0] for name, grant in [
+            ("app", "read,write:redis-0"), ("operator", "admin"), ("runner", "script:redis-1"), ("anonymous", "monitor")]}
+        app, operator, anonymous = (self.connect(node.redis_port) for _ in range(3))
+        for name, client in ("app", app), ("operator", operator):
+            self.assertEqual(client.call("AUTH", name, secrets[name]), b"OK")
+
+        with self.subTest("a rejected FLUSHALL deletes nothing"):
+            for command in ["SET", "k", "v"], ["SELECT", 1], ["SET", "k", "v"]:
+                self.assertEqual(operator.call(*command), b"OK")
+            self.assertRegex(app.call("FLUSHALL"), "^NOPERM")
+            self.assertEqual(app.call("GET", "k"), b"v")
+        with self.subTest("any permission on a bucket shows it"):
+            (self.directory / "runner.secret").write_text(secrets["runner"])
+            (self.directory / "runner.secret").chmod(0o600)
+            self.assertIn("redis-1", node.cli("--user", "runner", "--secret-file", self.directory / "runner.secret", "bucket", "list"))
+        with self.subTest("a revocation applies to queued commands"):
+            self.assertEqual([operator.call("MULTI"), operator.call("CONFIG", "SET", "slowlog-max-len", 5)], [b"OK", b"QUEUED"])
+            node.cli(*admin, "user", "revoke", "operator", "admin")
+            self.assertRegex(str(operator.call("EXEC")), "NOPERM")
+        with self.subTest("an anonymous transaction is small"):
+            anonymous.call("MULTI")
+            self.assertIn("OOM", str([anonymous.call("ECHO", "x" * 4000) for _ in range(20)]))
+            anonymous.call("DISCARD")
+        with self.subTest("a transaction gets three attempts to log in"):
+            for command in ["MULTI"], *[["AUTH", "app", "wrong"]] * 3, ["AUTH", "app", secrets["app"]]:
+                anonymous.call(*command)
+            self.assertRegex(str(anonymous.call("EXEC")[-1]), "WRONGPASS")
+
     def test_an_http_request_runs_no_command(self):
         (node,) = self.start_cluster(1)
         self.connect(node.redis_port).exchange(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\nSET k 1\r\n")

@@ -20,8 +20,8 @@ bool has_permission(const Configuration& configuration, UserId user, Permission 
 }
 
 bool can_see_bucket(const Configuration& configuration, UserId user, std::string_view bucket) {
-  for (const Permission permission :
-       {Permission::kRead, Permission::kWrite, Permission::kBuckets, Permission::kMonitor}) {
+  for (const Permission permission : {Permission::kRead, Permission::kWrite, Permission::kScript,
+                                      Permission::kBuckets, Permission::kMonitor}) {
     if (has_permission(configuration, user, permission, bucket)) return true;
   }
   return false;

@@ -59,7 +59,8 @@ UserId Authenticator::find_user(const std::string& name, const std::string& secr
 std::optional<ClientError> Login::log_in(const Credentials& credentials) {
   const std::string& name = credentials.user;
   secret_hash_ = sha256(credentials.secret);
-  user_ = authenticator_.find_user(name, secret_hash_);
+  // A Redis transaction runs to its end before the connection is closed.
+  user_ = has_failed_too_often() ? kNoUser : authenticator_.find_user(name, secret_hash_);
   if (user_ != kNoUser) {
     name_ = name;
     has_logged_in_ = true;

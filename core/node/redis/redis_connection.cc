@@ -154,7 +154,8 @@ bool RedisConnection::prepare_read() {
   }
   reserve_input(parser_.expected_bytes());
   update_held_bytes();
-  if (in_.capacity() <= FrameBuffer::kSmallBytes || try_make_room()) return true;
+  // The input of a client that has yet to log in may hold commands that follow its AUTH.
+  if (in_.capacity() <= FrameBuffer::kSmallBytes || ServerConnection::try_make_room()) return true;
   fail_and_close("OOM too many large requests are buffered; try again later");
   return false;
 }

@@ -78,6 +78,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   void end_connection() override { close_when_done_ = true; }
   bool try_make_room() override {
     update_held_bytes();
+    if (login_.is_restricted()) return false;
     return is_closed_ ? is_within_budget() : ServerConnection::try_make_room();
   }
   bool is_ready() const override { return shared_->backend.is_ready(); }
