@@ -764,7 +764,11 @@ uint64_t World::transfer_time_us() const {
 uint64_t World::convergence_limit_us() const {
   const NodeOptions& node = scenario_.node;
   const ClockBounds now = clock_bounds();
-  const uint64_t limit_ms = scenario_.converge_ms + now.high_ms - now.low_ms +
+  // The last owner may be the only one that still stores an expired Redis string, and must purge it
+  // if the key has been written since. It first waits for all preceding owners (R5).
+  const uint64_t purge_ms =
+      scenario_.redis.clients == 0 ? 0 : node_count() * Knobs().purge_stagger_ms;
+  const uint64_t limit_ms = scenario_.converge_ms + now.high_ms - now.low_ms + purge_ms +
                             8 * owed().max_clock_lead_ms + 3 * node.ttl_sweep_interval_ms;
   return limit_ms * 1000 + transfer_time_us() + (backup_drill_.is_idle() ? 0 : kMaxPhaseUs) +
          (fault_history_.lost_disks == 0 ? 0 : 10 * recovery_time_us(scenario_)) +
