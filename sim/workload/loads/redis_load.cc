@@ -635,9 +635,11 @@ void RedisLoad::on_end(uint32_t client) {
 
 void RedisLoad::record_fallback(FaultHost& host, uint32_t machine, uint64_t key_hash,
                                 uint64_t now_us, uint64_t last_down_us, Findings& findings) {
-  // A read that has waited for its quorum falls back shortly before its deadline (H4).
+  // A read that has waited for its quorum falls back shortly before its deadline (H4). A restarted
+  // node completes that quorum only after its handshakes with the other sites.
   const bool has_waited = !tolerates_restart(config_of(kStrictDatabase)) &&
-                          now_us < last_down_us + 1000 * scenario_.node.read_quorum_timeout_ms;
+                          now_us < last_down_us + 8 * round_trip_us(scenario_) +
+                                       1000 * scenario_.node.read_quorum_timeout_ms;
   if (has_only_planned_changes_ && tolerates_restart(config_of(0)) && !has_waited) {
     findings.record_violation(Property::kRedisNoDisruption,
                               absl::StrCat("n", machine, " executed a command as a fallback"));
