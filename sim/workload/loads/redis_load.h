@@ -193,7 +193,7 @@ class RedisLoad {
   std::vector<std::string> command_names_;
   ContendedKeys contended_keys_;
   FencedOracle fenced_keys_;
-  Subscribers subscribers_{!has_only_planned_changes(scenario_)};
+  Subscribers subscribers_{!has_only_planned_changes(scenario_), round_trip_us(scenario_) != 0};
   uint64_t now_us_ = 0;  // at the last step()
   std::vector<Tally> tallies_;
   // The tally that currently receives updates, by database and kind.

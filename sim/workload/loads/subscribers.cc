@@ -86,9 +86,8 @@ void Subscribers::subscribe(SimNode& node, const ChoiceStream& choices, Findings
   }
   socket->send(to_resp(command));
   // Publishers skip a new member until they learn of it. Its first handshake with a member that has
-  // ever restarted also counts as a loss, and takes three round trips to another site.
-  const uint64_t new_for_ms =
-      node.shards()[0].configuration()->has_several_sites() ? 3 * kMaxTransitMs : kMaxTransitMs;
+  // ever restarted also counts as a loss, and takes three round trips to a distant node.
+  const uint64_t new_for_ms = has_wan_ ? 3 * kMaxTransitMs : kMaxTransitMs;
   const auto known = known_since_ms_.find(machine);
   const bool is_new =
       known != known_since_ms_.end() && node.time().true_ms() <= known->second + new_for_ms;

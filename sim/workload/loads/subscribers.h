@@ -22,7 +22,8 @@ std::vector<RedisCommand> redis_login(const SimNode& node);
 class Subscribers {
  public:
   // Without `has_failures`, only its own node may disconnect a subscriber, by stopping or leaving.
-  explicit Subscribers(bool has_failures) : has_failures_(has_failures) {}
+  // `has_wan`: some nodes are far apart, as sites or as zones.
+  Subscribers(bool has_failures, bool has_wan) : has_failures_(has_failures), has_wan_(has_wan) {}
 
   // If `is_loading`, subscribers may connect and stall.
   void step(FaultHost& host, Chooser& chooser, bool is_loading, Findings& findings);
@@ -55,6 +56,7 @@ class Subscribers {
   void on_message(uint32_t machine, uint64_t number, Findings& findings);
 
   const bool has_failures_;
+  const bool has_wan_;
   std::vector<Publisher> publications_ = {{}};   // by number, from 1
   std::map<uint32_t, Subscriber> subscribers_;   // by machine
   std::map<uint32_t, Removals> removals_;        // by machine
