@@ -707,12 +707,15 @@ constexpr uint64_t kCheckEveryUs = 250'000;
 constexpr uint64_t kMaxFormFaultsUs = 8'000'000;
 constexpr uint64_t kMaxPhaseUs = 60'000'000;  // the time limit of a phase without faults
 
-// An upper bound on the time that the reads of the audit spend between sites.
+// An upper bound on the time that the requests of the audit spend between sites. The backup drill
+// dumps, loads, verifies and reads each key, and a node may admit only one of its requests at a
+// time.
 uint64_t audit_network_time_us(const Scenario& scenario) {
   uint64_t reads = 0;
   for (const WorkloadBucket& bucket : scenario.workload.buckets) reads += bucket.keys;
-  return reads * (scenario.nodes.count + scenario.nodes.spare_count) * round_trip_us(scenario) * 2 /
-         scenario.workload.clients;
+  reads *= scenario.nodes.count + scenario.nodes.spare_count;
+  return reads * round_trip_us(scenario) * 2 / scenario.workload.clients +
+         4 * scenario.backup_keys * round_trip_us(scenario);
 }
 
 const char* name_of(int phase) {
@@ -1082,11 +1085,15 @@ void World::track_quiescence() {
     if (std::exchange(machine.known_members, members) != members) machine.last_join_us = now_us_;
   }
   if (is_monitoring_sites()) {
+    // A node with a full disk does not merge.
+    uint64_t filled_us = 0;
+    for (const Machine& machine : machines_)
+      filled_us = std::max(filled_us, machine.node->disk().last_filled_us());
     // The lag of the stable time is relative to the wall clock.
     const uint64_t disturbed_us =
         clock_steps() > 0 || faults_->had_fault_since(now_us_)
             ? now_us_
-            : std::max({last_unhealthy_us_, last_unsettled_us_, false_suspicion_us_,
+            : std::max({last_unhealthy_us_, last_unsettled_us_, false_suspicion_us_, filled_us,
                         std::min(wrong_time_until_us_, now_us_), faults_->last_fault_end_us()});
     const uint64_t recovered_us = disturbed_us <= phase_since_us_
                                       ? disturbed_us
