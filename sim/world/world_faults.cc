@@ -10,6 +10,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "core/cluster/config/ring.h"
 #include "core/coordinator/load/admission.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
@@ -549,7 +550,12 @@ void World::on_fallback(uint32_t node, uint64_t key_hash) {
     return paused.number() != node &&
            (home == executor.node() || !paused.is_up() || paused.shards()[0].node() == home);
   };
-  if (!has_failed_since(since_us) && !was_paused_since(since_us, matters) &&
+  // A home that finds its copy of the key damaged refers the command to another owner (H12).
+  const bool is_damaged = std::ranges::any_of(damaged_keys_, [&](const auto& row) {
+    const Bucket* bucket = configuration.bucket(std::string_view(row.first.bucket));
+    return bucket && cluster::ring_hash(bucket->id, row.first.key) == key_hash;
+  });
+  if (!is_damaged && !has_failed_since(since_us) && !was_paused_since(since_us, matters) &&
       !was_overloaded_since(since_us) && ignored_responses_us_[0] < since_us &&
       (fault_history_.lost_disks == 0 || last_unsettled_us_ < since_us)) {
     findings_.record_violation(
