@@ -307,8 +307,11 @@ void Dispatcher::tick() {
   // Spreads the work of the next checkpoint over a sync interval.
   if (turn.journal.is_checkpoint_near(turn.env.knobs.vnode, turn.options.sync_interval_ms))
     GroupCommitter(*this).checkpoint();
-  // The other owners may have been removed before this vnode was ready.
-  if (vnode.is_sole_owner()) return handoff().advance();
+  // The other owners may have left before this vnode was ready, or before it had trimmed its log.
+  if (vnode.is_sole_owner()) {
+    if (vnode.log.has_rows()) collector().begin_log_trim();
+    return handoff().advance();
+  }
   GroupCommitter(*this).renew_upper_bound();
   announcer().tick();
   handoff().advance();

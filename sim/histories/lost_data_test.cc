@@ -20,13 +20,13 @@ using namespace sites_harness;  // NOLINT(google-build-using-namespace)
 namespace {
 
 // The stored entries of a node whose names contain `part`.
-MemoryDisk::Records entries_of(Sites& c, size_t node, std::string_view part = {}) {
+MemoryDisk::Records entries_of(Sites& c, size_t node, std::string_view part = {},
+                               vnode::Table table = vnode::Table::kEntries) {
   MemoryDisk::Records entries;
   for (const auto& [key, value] : c.disk(node).records()) {
     const std::string& name = key.second;
     if (key.first != kMetaFamily && name.size() > vnode::kTablePrefixBytes &&
-        name[vnode::kTablePrefixBytes - 1] == char(vnode::Table::kEntries) &&
-        name.find(part) != std::string::npos)
+        name[vnode::kTablePrefixBytes - 1] == char(table) && name.find(part) != std::string::npos)
       entries.emplace(key, value);
   }
   return entries;
@@ -138,6 +138,22 @@ TEST_CASE("D23: the partial copies of a lost partition are merged") {
   c.run_for(30'000);
   CHECK(entries_of(c, 3) == entries_of(c, 1));
   CHECK(c.present_keys(3) == kKeys);
+}
+
+TEST_CASE("D15: the last owner deletes the log that it has kept for the others") {
+  Sites c("ab");
+  c.destroy('b');
+  c.write_keys(0);
+  c.run_for(10'000);
+  REQUIRE_FALSE(entries_of(c, 0, {}, vnode::Table::kDots).empty());
+  REQUIRE(c.force(0, "a") == "");
+  SUBCASE("at once") {}
+  SUBCASE("after a restart") {
+    c.stop(0);
+    REQUIRE(c.restart(0).ok());
+  }
+  c.run_for(20'000);
+  CHECK(entries_of(c, 0, {}, vnode::Table::kDots).empty());
 }
 
 TEST_CASE("D24: a record that one disk has lost is neither served nor spread") {
