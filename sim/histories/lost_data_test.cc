@@ -140,6 +140,47 @@ TEST_CASE("D23: the partial copies of a lost partition are merged") {
   CHECK(c.present_keys(3) == kKeys);
 }
 
+TEST_CASE("D15: copies from a draining replica and from a lost one converge") {
+  Sites c("ab");
+  const auto write_all = [&](size_t node) {
+    for (int key = 0; key < 2000; ++key)
+      REQUIRE(c.succeeds(node, make_request(Operation::kPut, std::to_string(key))));
+    c.run_for(5'000);
+  };
+  write_all(0);
+  // The first node cannot complete its handoff. Only the third gets a part of a snapshot.
+  const auto allow_one_part = [](size_t from, size_t to, const pb::PeerMessage& m) {
+    if (to == 0) return m.has_announcement();
+    return to >= 2 && carries_data(m) && (from == 0 || to == 3 || m.snapshot_part().part() > 0);
+  };
+  c.link_filter = allow_one_part;
+  c.change_cluster(1, {.kind = Kind::kLeave, .site = "a"});
+  c.run_for(5'000);
+  write_all(1);
+  SUBCASE("the stale replica is copied last") {}
+  SUBCASE("the stale replica is copied first") {
+    c.link_filter = [](size_t from, size_t to, const pb::PeerMessage& m) {
+      return from == 1 && (to == 0 ? m.has_announcement() : carries_data(m));
+    };
+  }
+  c.add('c');
+  c.add('d');
+  c.run_for(20'000);
+  c.link_filter = allow_one_part;
+  c.run_for(20'000);
+  REQUIRE(entries_of(c, 2) != entries_of(c, 3));
+  c.destroy('b');
+  REQUIRE(c.change(2, {.kind = Kind::kRemove, .accept_loss = true, .site = "b"}) == "");
+  c.link_filter = [](size_t from, size_t to, const pb::PeerMessage& m) {
+    return from >= 2 && to >= 2 && carries_data(m);
+  };
+  c.run_for(10'000);
+  c.heal();
+  c.run_for(20'000);
+  CHECK(entries_of(c, 2).size() == 2000);
+  CHECK(entries_of(c, 2) == entries_of(c, 3));
+}
+
 TEST_CASE("D15: the last owner deletes the log that it has kept for the others") {
   Sites c("ab");
   c.destroy('b');

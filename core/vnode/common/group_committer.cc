@@ -87,8 +87,7 @@ void GroupCommitter::spill() {
 // A checkpoint would spill these records anyway, by which time there would be many more.
 void GroupCommitter::spill_if_peer_is_down() {
   const auto is_down = [&](NodeNumber peer) { return contains(turn.suspected_peers, peer); };
-  if (!vnode.journaled.records().empty() &&
-      std::any_of(vnode.roles.receivers.begin(), vnode.roles.receivers.end(), is_down))
+  if (!vnode.journaled.records().empty() && std::ranges::any_of(vnode.roles.peers, is_down))
     spill();
 }
 

@@ -151,12 +151,12 @@ const PeerView* PeerViewTable::find_current(NodeNumber node, const PeerContext& 
   return view && is_current(*view, context) ? view : nullptr;
 }
 
-bool PeerViewTable::all_have_dot(const crdt::Dot& dot, const PeerContext& context) const {
-  return std::all_of(context.roles.receivers.begin(), context.roles.receivers.end(),
-                     [&](NodeNumber node) {
-                       const PeerView* view = find_current(node, context);
-                       return view && view->covers(dot);
-                     });
+bool PeerViewTable::all_have_dot(const crdt::Dot& dot, std::span<const NodeNumber> nodes,
+                                 const PeerContext& context) const {
+  return std::ranges::all_of(nodes, [&](NodeNumber node) {
+    const PeerView* view = find_current(node, context);
+    return view && view->covers(dot);
+  });
 }
 
 crdt::VersionVector PeerViewTable::acknowledged_base(const crdt::VersionVector& base,

@@ -77,8 +77,9 @@ class PeerViewTable {
   const PeerView* find_covered(NodeNumber node) const;
   // Whether the announcement is current.
   static bool is_current(const PeerView& view, const PeerContext& context);
-  // Whether every other current or future owner (Roles::receivers) has announced the dot.
-  bool all_have_dot(const crdt::Dot& dot, const PeerContext& context) const;
+  // Whether all `nodes` have announced the dot.
+  bool all_have_dot(const crdt::Dot& dot, std::span<const NodeNumber> nodes,
+                    const PeerContext& context) const;
   // Lowers each counter of `base`, the gap-free prefix of a clock, to the point up to which all
   // `nodes` have announced every dot (D15). The result is empty if one has no current announcement.
   crdt::VersionVector acknowledged_base(const crdt::VersionVector& base,

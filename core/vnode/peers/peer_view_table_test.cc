@@ -141,20 +141,20 @@ TEST_CASE(
   view.clock.add(dot);
   c.update(view);
   c.update(c.view(3));
-  CHECK(!c.peers.all_have_dot(dot, c.context()));
+  CHECK(!c.peers.all_have_dot(dot, c.context().roles.receivers, c.context()));
   view = c.view(3);
   view.clock.add(dot);
   c.update(view);
-  CHECK(c.peers.all_have_dot(dot, c.context()));
+  CHECK(c.peers.all_have_dot(dot, c.context().roles.receivers, c.context()));
   // A sealed dot (declared merged because it was lost) counts too, although it has no data.
   view.clock = {};
   view.sealed_counters.raise(dot);
   view.hlc = Hlc{200};
   c.update(view);
-  CHECK(c.peers.all_have_dot(dot, c.context()));
+  CHECK(c.peers.all_have_dot(dot, c.context().roles.receivers, c.context()));
   // The generation that had the dot is retired, and its disk may be lost.
   c.fence.raise({3, 17, 1});
-  CHECK(!c.peers.all_have_dot(dot, c.context()));
+  CHECK(!c.peers.all_have_dot(dot, c.context().roles.receivers, c.context()));
 }
 
 TEST_CASE("peers: agreement requires the same fence and the same member removals") {

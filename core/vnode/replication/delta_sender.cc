@@ -284,7 +284,8 @@ void DeltaSender::finish_push(const KeyPush& push, const CausalDelta& causal_del
 
 void DeltaSender::record_convergence() {
   ConvergenceProbe& probe = state_.probe_;
-  if (probe.dot() && vnode.peers.all_have_dot(*probe.dot(), vnode.peer_context(turn.configuration)))
+  if (probe.dot() && vnode.peers.all_have_dot(*probe.dot(), vnode.roles.receivers,
+                                              vnode.peer_context(turn.configuration)))
     probe.end(turn.env.clock.monotonic_us(), turn.metrics.convergence);
 }
 

@@ -248,8 +248,8 @@ void Merger::add_dots(const KeyTask& task, bool is_bucket_dropped) {
     // In a background repair, this owner is usually the last to get the dot, so no peer will
     // request it and it needs no log record (D15). add_remote_dot() has counted the dot as awaiting
     // a record, and an invariant requires that count to return to zero.
-    if (merge.is_background &&
-        vnode.peers.all_have_dot(logged.dot, vnode.peer_context(turn.configuration))) {
+    if (merge.is_background && vnode.peers.all_have_dot(logged.dot, vnode.roles.peers,
+                                                        vnode.peer_context(turn.configuration))) {
       --open_group().unlogged_dots;
     } else {
       ChangeWriter(*this).write_log(task, logged);

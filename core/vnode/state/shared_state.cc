@@ -85,7 +85,7 @@ std::vector<std::pair<NodeNumber, uint64_t>> SharedState::unacknowledged_dots() 
 
 crdt::VersionVector SharedState::trim_log_in_memory(const Configuration& configuration) {
   crdt::VersionVector acknowledged =
-      peers.acknowledged_base(durable.clock.base(), roles.receivers, peer_context(configuration));
+      peers.acknowledged_base(durable.clock.base(), roles.peers, peer_context(configuration));
   journaled.trim(acknowledged);
   log.trim_without_rows(acknowledged);
   return acknowledged;
