@@ -3,7 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
+#include <map>
+#include <utility>
 
 namespace vordb {
 namespace {
@@ -56,17 +57,21 @@ ScrubResult run_scrub(ToolEnv& env, const std::string& trusted_node, bool waits)
                ? "waiting for other nodes to repair their copies"
                : "";
   });
+  const auto placement = [](const Json& row) {
+    return std::pair<int, int>(row.at("partition"), row.at("replication_n"));
+  };
+  std::map<std::pair<int, int>, Json> earlier_ms;
+  for (const Json& row : before.at("partitions"))
+    earlier_ms[placement(row)] = row.at("verified_ms");
   for (const Json& row : result.status.at("partitions")) {
+    const Json& verified_ms = row.at("verified_ms");
+    const auto earlier = earlier_ms.extract(placement(row));
     // If the node's clock is behind, an earlier verification appears to be recent.
-    const auto is_unchanged = [&](const Json& earlier) {
-      return std::ranges::all_of(
-          std::array{"partition", "replication_n", "verified_ms"},
-          [&](const char* field) { return earlier.at(field) == row.at(field); });
-    };
-    result.unverified_partitions += row.at("verified_ms").is_null() ||
-                                    row.at("verified_ms") < result.start_ms ||
-                                    std::ranges::any_of(before.at("partitions"), is_unchanged);
+    result.unverified_partitions += verified_ms.is_null() || verified_ms < result.start_ms ||
+                                    (earlier && earlier.mapped() == verified_ms);
   }
+  // The node has given up the remaining ones, as it does when the scrub finds a corrupt file.
+  result.unverified_partitions += earlier_ms.size();
   return result;
 }
 

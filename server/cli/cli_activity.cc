@@ -292,8 +292,8 @@ int start_scrub(Cli& cli, const ActivityOptions& options) {
     }
   }
   cli.err << fmt::format(
-      "warning: this scrub has not verified {} partitions, because they differ, are moving, or "
-      "have a replica that is unreachable or lags\n",
+      "warning: this scrub has not verified {} partitions, because they differ, are corrupt or "
+      "moving, or have a replica that is unreachable or lags; see the node's log\n",
       scrub.unverified_partitions);
   return kCliIncomplete;
 }

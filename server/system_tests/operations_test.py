@@ -358,6 +358,19 @@ class OperationsTest(RedisTest):
         self.assertIn("node3 is unreachable", output)
         self.assertIn("left out: node3", self.nodes[0].cli("bucket", "show", "__default_lww__"))
 
+    def test_a_scrub_that_finds_a_corrupt_file_does_not_succeed(self):
+        self.start(3, "--shutdown-delay-ms", 0)
+        node = self.nodes[0]
+        for key in range(200):
+            self.assertEqual(node.request("PUT", f"/kv/{key}?w=3", {"value": os.urandom(10_000).hex()}).status, 200)
+        node.cli("compact")
+        self.stop(node)
+        with max(node.data_dir.glob("**/*.sst"), key=lambda path: path.stat().st_size).open("r+b") as table:
+            table.seek(table.seek(0, os.SEEK_END) // 2)
+            table.write(bytes(64))
+        self.start_nodes([node])
+        self.assertIn("has not verified", node.cli("scrub", "start", status=7))
+
     def test_a_started_scrub_is_not_reported_as_rejected_if_its_node_fails(self):
         self.start()
         self.nodes[0].cli("check", "--wait")
