@@ -371,6 +371,10 @@ class OperationsTest(RedisTest):
         self.start_nodes([node])
         self.assertIn("has not verified", node.cli("scrub", "start", status=7))
 
+    def test_a_scrub_that_has_nothing_to_compare_does_not_succeed(self):
+        self.start(1)
+        self.assertIn("verified nothing", self.nodes[0].cli("scrub", "start", status=7))
+
     def test_a_started_scrub_is_not_reported_as_rejected_if_its_node_fails(self):
         self.start()
         self.nodes[0].cli("check", "--wait")
