@@ -22,6 +22,11 @@ struct ScrubResult {
   Json status;         // the response that ended the wait, or without waiting, that of the command
   Json start_ms = {};  // on the node's clock
   size_t unverified_partitions = 0;
+
+  // Whether a scrub that was awaited has verified all partitions of the node, and at least one.
+  bool is_complete() const {
+    return unverified_partitions == 0 && !status.at("partitions").empty();
+  }
 };
 
 // Scrubs all partitions of the node. The copies of `trusted_node`, unless that is empty, win.

@@ -283,8 +283,8 @@ int start_scrub(Cli& cli, const ActivityOptions& options) {
   const ScrubResult scrub = run_scrub(env, options.trusted_node, !options.no_wait);
   if (options.no_wait) return print_ok(cli, scrub.status);
   print_result(cli, scrub.status, [&] { print_scrub(cli, scrub.status, false, scrub.start_ms); });
+  if (scrub.is_complete()) return kCliOk;
   if (scrub.unverified_partitions == 0) {
-    if (!scrub.status.at("partitions").empty()) return kCliOk;
     cli.err << "warning: this scrub has verified nothing, because the node is alone or is not a "
                "member; see `vordb-cli check`\n";
     return kCliIncomplete;

@@ -498,8 +498,7 @@ void World::start_scrub_command(const DamagedRecord& damage) {
   scrub_tool_.select(machine(damage.machine));
   scrub_tool_.start([this, damage, trusted = trusts ? machine_name(damage.witness) : ""] {
     const auto command = [&] {
-      const ScrubResult result = run_scrub(scrub_tool_, trusted, /*waits=*/true);
-      return result.unverified_partitions == 0 && !result.status.at("partitions").empty();
+      return run_scrub(scrub_tool_, trusted, /*waits=*/true).is_complete();
     };
     if (!scrub_tool_.try_command(trusted.empty() ? "scrub start" : "scrub start --trust " + trusted,
                                  command))
