@@ -1085,16 +1085,14 @@ void World::track_quiescence() {
     if (std::exchange(machine.known_members, members) != members) machine.last_join_us = now_us_;
   }
   if (is_monitoring_sites()) {
-    // A node with a full disk does not merge.
-    uint64_t filled_us = 0;
-    for (const Machine& machine : machines_)
-      filled_us = std::max(filled_us, machine.node->disk().last_filled_us());
-    // The lag of the stable time is relative to the wall clock.
+    // The lag of the stable time is relative to the wall clock. A node with a full disk does not
+    // merge.
     const uint64_t disturbed_us =
         clock_steps() > 0 || faults_->had_fault_since(now_us_)
             ? now_us_
-            : std::max({last_unhealthy_us_, last_unsettled_us_, false_suspicion_us_, filled_us,
-                        std::min(wrong_time_until_us_, now_us_), faults_->last_fault_end_us()});
+            : std::max({last_unhealthy_us_, last_unsettled_us_, false_suspicion_us_,
+                        last_filled_us(), std::min(wrong_time_until_us_, now_us_),
+                        faults_->last_fault_end_us()});
     const uint64_t recovered_us = disturbed_us <= phase_since_us_
                                       ? disturbed_us
                                       : std::min(now_us_, disturbed_us + transfer_time_us());

@@ -476,10 +476,15 @@ bool World::was_disturbed_since(uint64_t time_us) const {
          was_paused_since(time_us, [](const SimNode&) { return true; });
 }
 
+uint64_t World::last_filled_us() const {
+  uint64_t filled_us = 0;
+  for (const Machine& machine : machines_)
+    filled_us = std::max(filled_us, machine.node->disk().last_filled_us());
+  return filled_us;
+}
+
 bool World::has_failed_since(uint64_t time_us) const {
-  for (const Machine& machine : machines_) {
-    if (machine.node->disk().last_filled_us() >= time_us) return true;
-  }
+  if (last_filled_us() >= time_us) return true;
   return std::max({last_unhealthy_us_, last_lagging_us_, false_suspicion_us_, wrong_time_until_us_,
                    permanent_faults_.disks_drained_us()}) >= time_us ||
          faults_->had_device_fault_since(time_us) || faults_->was_low_on_space_since(time_us) ||
@@ -497,9 +502,7 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
   causes.node_starting =
       machines_[node].last_boot_us + starting_us >= since_us || machines_[node].has_handed_over;
   causes.disk_full = faults_->was_low_on_space_since(earlier_by(since_us, kSpaceLagUs)) ||
-                     std::ranges::any_of(machines_, [&](const Machine& machine) {
-                       return machine.node->disk().last_filled_us() >= affected_us;
-                     });
+                     last_filled_us() >= affected_us;
   // A missing record can make a node treat its whole partition as corrupt.
   causes.corruption = faults_->was_corrupt_since(since_us) ||
                       std::ranges::any_of(machines_, [](const Machine& machine) {
