@@ -50,14 +50,19 @@ size_t home_of(Sites& c, std::string_view name) {
   return configuration.home(placement, configuration.site_of(1)).node - 1;
 }
 
-// Runs a command on the key `key`, and repeats it while its replicas differ.
+// Runs a request, and repeats it while the replicas of its key differ.
+std::string run_until_repaired(Sites& c, size_t node, const ClientRequest& request) {
+  ClientReply reply = c.run(node, request);
+  for (int retry = 0; retry < 5 && reply.error.code == ErrorCode::kCorrupt; ++retry)
+    reply = c.run(node, request);
+  return reply.value;
+}
+
+// The same for a command on the key `key`.
 std::string run_until_repaired(Sites& c, const std::string& command) {
   ClientRequest request = Sites::redis_request(command);
   request.key = redis::stored_key("key");
-  ClientReply reply = c.run(0, request);
-  for (int retry = 0; retry < 5 && reply.error.code == ErrorCode::kCorrupt; ++retry)
-    reply = c.run(0, request);
-  return reply.value;
+  return run_until_repaired(c, 0, request);
 }
 
 uint64_t total(Sites& c, uint64_t ShardStats::*stat) {
@@ -242,15 +247,13 @@ TEST_CASE("H12: a backup includes a list element that one disk has lost") {
             return record.second.find("second") != std::string::npos;
           }) == 1);
   tamper(c, home, "key", kept);
-  ClientReply reply;
+  std::string reply;
   for (const char* command : {"TYPE key", "LRANGE key 0 -1"}) {
     ClientRequest request = Sites::redis_request(command);
     request.all_replicas = true;
-    reply = c.run(home, request);
-    for (int retry = 0; retry < 5 && reply.error.code == ErrorCode::kCorrupt; ++retry)
-      reply = c.run(home, request);
+    reply = run_until_repaired(c, home, request);
   }
-  CHECK(reply.value.find("second") != std::string::npos);
+  CHECK(reply.find("second") != std::string::npos);
 }
 
 TEST_CASE("H12: a home does not build on a record that its disk has lost or reverted") {
