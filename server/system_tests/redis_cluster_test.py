@@ -13,7 +13,7 @@ import redis
 from redis.backoff import ConstantBackoff
 from redis.retry import Retry
 
-from harness import BIN_DIR, IS_SLOW_BUILD, run, wait_until
+from harness import IS_SLOW_BUILD, wait_until
 from redis_harness import RedisTest, Workers, encode, plain
 
 RETRY = dict(retry=Retry(ConstantBackoff(0.02), 500), retry_on_error=[redis.ConnectionError])
@@ -342,11 +342,7 @@ class ClusterTest(RedisTest):
                    lambda: self.nodes[1].metric("vordb_connections", 'protocol="redis"') == 0)
 
     def test_permissions(self):
-        run(BIN_DIR / "vordb-cli", "secret", self.directory / "admin.secret")
-        node = self.make_node("node", "--admin-secret-file", "admin.secret")
-        node.start()
-        admin = ["--secret-file", self.directory / "admin.secret"]
-        wait_until("the node is ready", lambda: "__default_lww__" in node.cli(*admin, "bucket", "list", status=None))
+        node, admin = self.start_node_with_admin()
         commands = [["SET", "k", 1], ["RENAME", "k", "k"], ["EVAL", "return 1", 0], ["EVAL_RO", "return 1", 0],
                     ["SCRIPT", "LOAD", "return 1"], ["PUBLISH", "c", 1], ["SUBSCRIBE", "c"]]
         for name, grant, allowed in [("a", "read,write:redis-0", [0, 1]), ("b", "read,script:redis-0", [3, 4]),

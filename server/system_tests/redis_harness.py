@@ -7,7 +7,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Node, SystemTest, free_port, wait_until
+from harness import BIN_DIR, Node, SystemTest, free_port, run, wait_until
 
 
 def encode(*arguments):
@@ -122,6 +122,15 @@ class RedisTest(SystemTest):
         node = Node(self, name, "--redis-port", port, *flags)
         node.redis_port = port
         return node
+
+    def start_node_with_admin(self):
+        """Returns a node that requires a login, and the options of vordb-cli for its administrator."""
+        run(BIN_DIR / "vordb-cli", "secret", self.directory / "admin.secret")
+        node = self.make_node("node", "--admin-secret-file", "admin.secret")
+        node.start()
+        admin = ["--secret-file", self.directory / "admin.secret"]
+        wait_until("the node is ready", lambda: "__default_lww__" in node.cli(*admin, "bucket", "list", status=None))
+        return node, admin
 
     def start_redis(self, *flags):
         """Returns the port of a new Redis server.

@@ -180,11 +180,7 @@ class CommandTest(RedisTest):
                          b"^-ERR Protocol error: unauthenticated")
 
     def test_commands_with_several_steps_do_not_evade_permissions_or_limits(self):
-        run(BIN_DIR / "vordb-cli", "secret", self.directory / "admin.secret")
-        node = self.make_node("node", "--admin-secret-file", "admin.secret")
-        node.start()
-        admin = ["--secret-file", self.directory / "admin.secret"]
-        wait_until("the node is ready", lambda: "__default_lww__" in node.cli(*admin, "bucket", "list", status=None))
+        node, admin = self.start_node_with_admin()
         secrets = {name: node.cli(*admin, "user", "create", name, "--grant", grant).split()[0] for name, grant in [
             ("app", "read,write:redis-0"), ("operator", "admin"), ("runner", "script:redis-1"), ("anonymous", "monitor")]}
         app, operator, anonymous = (self.connect(node.redis_port) for _ in range(3))
