@@ -345,13 +345,16 @@ void World::check_members(uint32_t asked, uint64_t sent_us, const std::string& b
       return node(index).is_up() && node(index).options().address == address;
     });
   };
+  // A process at a new address is accepted only after the timeout of its predecessor (C24). That
+  // timeout begins again when the other node starts.
+  const auto awaits_acceptance = [&](uint32_t moved, uint32_t other) {
+    return !node(moved).options().address.starts_with(absl::StrCat("n", moved, ":")) &&
+           std::max(machines_[moved].last_boot_us, machines_[other].last_boot_us) > since_us;
+  };
   for (const auto& member : report["members"]) {
     const auto index = parse_node_name(member["node_id"], node_count());
     if (!index || sim_operator_->has_clone() || node(asked).paused_until_us() > since_us) continue;
     const bool is_healthy = member["connected"] && member["status"] == "up";
-    // A process at a new address is accepted only after the timeout of its predecessor (C24).
-    const bool has_moved =
-        !node(*index).options().address.starts_with(absl::StrCat("n", *index, ":"));
     if (is_down_since(*index, since_us)) {
       // Another machine may have taken the address, which only a heartbeat timeout reveals. That
       // timeout begins when the node starts, and again when it joins.
@@ -364,8 +367,8 @@ void World::check_members(uint32_t asked, uint64_t sent_us, const std::string& b
       if (is_healthy || has_lasting_problem()) continue;
     } else if (member["connected"] || member["status"] != "up" || !is_calm ||
                !is_serving_member(*index) || !is_serving_member(asked) ||
-               node(*index).is_stopping() ||
-               machines_[*index].last_boot_us > (has_moved ? since_us : recovered_us) ||
+               node(*index).is_stopping() || machines_[*index].last_boot_us > recovered_us ||
+               awaits_acceptance(*index, asked) || awaits_acceptance(asked, *index) ||
                // One of the two may be new to the other.
                std::max(machines_[asked].last_join_us, machines_[*index].last_join_us) >
                    recovered_us ||
