@@ -41,7 +41,7 @@ enum class VnodeFaultPoint : uint8_t {
   kRequestPartWithoutDelay,
   kDropSenderSession,
   kTimeOutSenderSession,
-  kSingleRecordSnapshotPart,
+  kSingleRecordSnapshotPart,  // a part has one entry, without its dots
   // ---- background work
   kDelaySweep,  // the periodic garbage collection scan is postponed
   kSingleRecordSweepPage,

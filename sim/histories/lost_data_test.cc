@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "core/cluster/config/ring.h"
 #include "core/coordinator/state/routing.h"
@@ -200,6 +201,42 @@ TEST_CASE("D15: the last owner deletes the log that it has kept for the others")
   }
   c.run_for(20'000);
   CHECK(entries_of(c, 0, {}, vnode::Table::kDots).empty());
+}
+
+TEST_CASE("D16: replicas converge after the loss of the source of an oversized key") {
+  Sites c("");
+  c.options.max_reply_bytes = 20'000;
+  for (int node = 0; node < 3; ++node) c.add('a');
+  c.run_for(20'000);
+  c.create_database();
+  const size_t home = home_of(c, "key"), first = (home + 1) % 3, second = (home + 2) % 3;
+  // Each command shares a field with the next, so that they form one causal delta.
+  const auto write_fields = [&](const std::string& value) {
+    for (int field = 0; field < 1000; ++field) {
+      REQUIRE(
+          c.redis(home, absl::StrCat("HSET key ", field, " ", value, " ", field + 1, " ", value))
+              .starts_with(":"));
+    }
+    c.run_for(5'000);
+  };
+  SUBCASE("the key is new") {}
+  SUBCASE("the key is overwritten") { write_fields("old"); }
+  c.link_filter = [](size_t, size_t, const pb::PeerMessage& m) { return carries_data(m); };
+  write_fields("new");
+  const MemoryDisk::Records before = entries_of(c, first, "key");
+  // One owner gets one part of a snapshot, and the other gets nothing.
+  c.link_filter = [&](size_t from, size_t to, const pb::PeerMessage& m) {
+    return carries_data(m) && (to == second || (from == home && m.snapshot_part().part() > 0));
+  };
+  c.run_for(10'000);
+  REQUIRE(entries_of(c, first, "key") != before);
+  c.stop(home);
+  c.run_for(10'000);
+  const std::string name = absl::StrCat("n", home + 1);
+  REQUIRE(c.change(first, {.kind = Kind::kRemove, .node = name, .accept_loss = true}) == "");
+  c.heal();
+  CHECK(entries_of(c, first, "key") == entries_of(c, second, "key"));
+  CHECK(c.redis(second, "HVALS key").find("new") != std::string::npos);
 }
 
 TEST_CASE("D24: a record that one disk has lost is neither served nor spread") {

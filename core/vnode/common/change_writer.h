@@ -24,8 +24,8 @@ class ChangeWriter : Component {
             vnode.clock,
             vnode.durable.status.seals.are_sealed_below(vnode.self)};
   }
-  // Commits a local mutation, which is the only way to issue a dot. Adds the dot of `stamp` to the
-  // vnode clock, and the changed entries, the request's `result` and the log record to the batch.
+  // Commits a local mutation. Adds the dot of `stamp` to the vnode clock, and the changed entries,
+  // the request's `result` and the log record to the batch.
   // A sole owner writes no log record. Any other must pass the returned record to replicate().
   [[nodiscard]] LoggedDot commit(const KeyTask& task, const types::DataType& type,
                                  const types::Edit& edit, const types::Stamp& stamp,
@@ -39,6 +39,9 @@ class ChangeWriter : Component {
 
   // Stores an edit that is not a new mutation: the result of a merge, or local garbage collection.
   void store(const KeyTask& task, const types::DataType& type, const types::Edit& edit);
+  // Logs and replicates a new local dot for the entries whose values a stored edit has changed. It
+  // stands in for their own dots, which are missing (D16).
+  void forward_under_own_dot(const KeyTask& task, const types::Edit& edit);
   // Stores the result of a request under its idempotency key, for retries (D17).
   void store_result(const KeyedResult& result);
   // Adds another owner's dot to the vnode clock. The caller must also call write_log().

@@ -347,6 +347,7 @@ void CausalDelta::Key::add_to(pb::Updates* updates) const {
   pb::KeyUpdate* update = updates->add_keys();
   update->set_bucket_id(bucket);
   update->set_key(key);
+  update->set_omits_dots(is_oversized);
   for (const KeyEntry& e : entries) add_entry(e.subkey, *e.entry, update);
   for (const LoggedDot& logged : dots) add_dot(logged, update);
 }

@@ -49,8 +49,9 @@ class CausalDelta {
     std::string key;
     std::vector<LoggedDot> dots;
     std::vector<KeyEntry> entries;
+    bool is_oversized = false;  // a piece of a larger causal delta, in a snapshot; it has no dots
     void add_to(pb::Updates* updates) const;
-    VORDB_FIELDS(Key, bucket, key, dots, entries)
+    VORDB_FIELDS(Key, bucket, key, dots, entries, is_oversized)
   };
 
   // The data source and the size limits.

@@ -69,6 +69,7 @@ absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& p
   turn.cache.prefetch(task.hash);
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   MergeTask merge = prototype;
+  merge.omits_dots = update.omits_dots();
   const bool is_disk_full = turn.env.disk.free_space() == FreeSpace::kVeryLow;
   if (is_disk_full) turn.env.mark(Mark::kMergeIntoFullDisk);
   for (const pb::KeyEntry& e : update.entries()) {
@@ -132,8 +133,9 @@ TaskStatus Merger::merge(KeyTask& task, TaskInput input) {
 
   // 4. Merge the entries, and store the changed ones with this turn's batch.
   if (!is_bucket_dropped) {
-    ChangeWriter(*this).store(task, type,
-                              type.replace(task.load.state, merge_entries(task, base_before)));
+    const types::Edit edit = type.replace(task.load.state, merge_entries(task, base_before));
+    ChangeWriter(*this).store(task, type, edit);
+    if (merge.omits_dots) ChangeWriter(*this).forward_under_own_dot(task, edit);
   }
   snapshot_.record_merge(task);
   collector_.begin_strips();  // the new dots may have made stored contexts redundant
@@ -272,7 +274,9 @@ types::DataType::Replacements Merger::merge_entries(const KeyTask& task,
     vnode.time.observe(remote.entry->highest_hlc(), turn.env.clock.now());
     Entry after = crdt::merge(kind, {before, implicit_context.for_entry(task, remote.subkey)},
                               {*remote.entry, merge.base});
-    snapshot_.shorten_context(merge, before.context, &after.context);
+    // An entry that is forwarded under a local dot needs its full context.
+    if (!merge.omits_dots || after.live == before.live)
+      snapshot_.shorten_context(merge, before.context, &after.context);
     if (crdt::is_single_value(remote.subkey) && !remote.entry->live.empty() &&
         merge.snapshot_session_id == 0) {
       // A live value supersedes everything that its sender had seen, so it needs no context to

@@ -154,6 +154,7 @@ void SnapshotPage::end_key() {
   CausalDelta::Key rest;
   rest.bucket = first.bucket;
   rest.key = std::string(first.key);
+  rest.is_oversized = key == oversized_key_;
   for (; next_ < rows_.size() && rows_[next_].name.starts_with(key); ++next_) {
     Row& row = rows_[next_];
     const std::string_view subkey = std::string_view(row.name).substr(key.size());

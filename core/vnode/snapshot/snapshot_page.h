@@ -31,7 +31,8 @@ namespace vordb::vnode {
 struct PartLimits {
   uint32_t records = UINT32_MAX;
   uint64_t bytes = UINT64_MAX;
-  VORDB_FIELDS(PartLimits, records, bytes)
+  uint64_t key_bytes = UINT64_MAX;  // a key with a larger causal delta is sent without its dots
+  VORDB_FIELDS(PartLimits, records, bytes, key_bytes)
 };
 
 // The start position of a part. A snapshot consists of the entries, then the replication log, then

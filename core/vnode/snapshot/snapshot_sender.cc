@@ -1,5 +1,6 @@
 #include "core/vnode/snapshot/snapshot_sender.h"
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -87,7 +88,7 @@ void SnapshotSender::read_part(SnapshotSendTask task, ReadResult* read_result) {
 
 PartLimits SnapshotSender::part_limits(const SnapshotSendTask& task) const {
   if (turn.env.buggify(VnodeFaultPoint::kSingleRecordSnapshotPart))
-    return {.records = 1, .bytes = 1};
+    return {.records = 1, .bytes = 1, .key_bytes = 0};
   const uint64_t factor = task.is_large ? 4 : 1;
   return {uint32_t(factor * turn.env.knobs.vnode.part_records), turn.env.knobs.vnode.part_bytes};
 }
@@ -100,10 +101,13 @@ std::optional<ReadRequest> SnapshotSender::next_read(const SnapshotSession& sess
     return clock;
   }
   if (session.begin.table == Table::kEntries) {
-    const CausalDelta::Bounds bounds{vnode.id, session.disk_snapshot, turn.options.max_reply_bytes,
-                                     BodyLimits::of(turn.env.knobs.vnode),
-                                     crdt::VnodeClock(vnode.log.trimmed_through())};
-    if (!task.page) task.page = SnapshotPage(bounds, part_limits(task), session.begin);
+    if (!task.page) {
+      const PartLimits limits = part_limits(task);
+      const CausalDelta::Bounds bounds{
+          vnode.id, session.disk_snapshot, std::min(limits.key_bytes, turn.options.max_reply_bytes),
+          BodyLimits::of(turn.env.knobs.vnode), crdt::VnodeClock(vnode.log.trimmed_through())};
+      task.page = SnapshotPage(bounds, limits, session.begin);
+    }
     return task.page->next_read(column_family(), turn.configuration);
   }
   ReadRequest rows = table_read(session.begin.table);
