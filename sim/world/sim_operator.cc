@@ -805,7 +805,8 @@ void SimOperator::poll() {
       std::ranges::all_of(serving, [&](uint32_t one) { return host_.machine(one).is_up(); });
   const uint64_t elapsed_us = host_.now_us() - std::exchange(last_poll_us_, host_.now_us());
   check_clones(is_quiet);
-  observe_backups(is_quiet ? elapsed_us : 0);
+  // The heartbeats that show a node's progress wait in the queue of a congested link.
+  observe_backups(is_quiet && !host_.is_wan_congested() ? elapsed_us : 0);
   recover_excluded_machines(is_quiet ? elapsed_us : 0);
   remove_absent_members();
   check_plan();

@@ -48,6 +48,7 @@ class OperatorHost {
   virtual bool is_settled() const = 0;
   // True while a network fault, pause or disk stall is active.
   virtual bool has_active_fault() const = 0;
+  virtual bool is_wan_congested() const = 0;
   virtual FaultHistory& fault_history() = 0;
   virtual void schedule_boot(uint32_t machine, uint64_t delay_us) = 0;
   virtual void crash(uint32_t machine, SimDiskImage::CrashKind kind, const char* reason) = 0;

@@ -195,6 +195,7 @@ class World : public ClientHost,
   void trace_fault(FaultKind kind, const std::string& text, uint64_t duration_us) override;
   bool is_settled() const override { return why_membership_unsettled().empty(); }
   bool has_active_fault() const override { return faults_->had_fault_since(now_us_); }
+  bool is_wan_congested() const override { return links_->is_wan_congested(); }
   void schedule_boot(uint32_t machine, uint64_t delay_us) override;
   FaultHistory& fault_history() override { return fault_history_; }
   void cut_off(FaultKind kind, const std::vector<uint32_t>& machines) override {
