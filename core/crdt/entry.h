@@ -84,6 +84,10 @@ struct Entry {
 
   // Whether the entry is equivalent to an absent one and need not be stored.
   bool is_empty() const { return live.empty() && context.empty() && baseline == Baseline{}; }
+  // Whether the entries are equal apart from their contexts.
+  bool has_same_data(const Entry& other) const {
+    return live == other.live && baseline == other.baseline;
+  }
   const LiveDot* find(const Dot& dot) const;
   // Returns the context for a mutation that has observed this entry. It includes every live dot.
   VersionVector full_context() const;

@@ -75,6 +75,44 @@ uint64_t total(Sites& c, uint64_t ShardStats::*stat) {
   return sum;
 }
 
+// Three nodes with a database, on which a causal delta of 20 KB is oversized (D16).
+struct SmallMessages : Sites {
+  SmallMessages() : Sites("") {
+    options.max_reply_bytes = 20'000;
+    for (int node = 0; node < 3; ++node) add('a');
+    run_for(20'000);
+    create_database();
+  }
+  void drop_all_data() {
+    link_filter = [](size_t, size_t, const pb::PeerMessage& m) { return carries_data(m); };
+  }
+  // Each command shares a field with the next, so that they form one causal delta.
+  void write_linked_fields(size_t node, const std::string& value) {
+    for (int field = 0; field < 1000; ++field) {
+      const auto command = absl::StrCat("HSET key ", field, " ", value, " ", field + 1, " ", value);
+      REQUIRE(redis(node, command).starts_with(":"));
+    }
+    run_for(5'000);
+  }
+  // Removes `source` after the next node has received `parts` parts of a snapshot, and the third
+  // nothing.
+  void lose_source(size_t source, uint64_t parts) {
+    const size_t first = (source + 1) % 3;
+    const MemoryDisk::Records before = entries_of(*this, first, "key");
+    link_filter = [=](size_t from, size_t to, const pb::PeerMessage& m) {
+      return carries_data(m) &&
+             (from != source || to != first || m.snapshot_part().part() >= parts);
+    };
+    run_for(10'000);
+    REQUIRE(entries_of(*this, first, "key") != before);
+    stop(source);
+    run_for(10'000);
+    const std::string name = absl::StrCat("n", source + 1);
+    REQUIRE(change(first, {.kind = Kind::kRemove, .node = name, .accept_loss = true}) == "");
+    heal();
+  }
+};
+
 }  // namespace
 
 TEST_CASE("D8: a bucket with one replica serves all keys during and after a join") {
@@ -204,39 +242,46 @@ TEST_CASE("D15: the last owner deletes the log that it has kept for the others")
 }
 
 TEST_CASE("D16: replicas converge after the loss of the source of an oversized key") {
-  Sites c("");
-  c.options.max_reply_bytes = 20'000;
-  for (int node = 0; node < 3; ++node) c.add('a');
-  c.run_for(20'000);
-  c.create_database();
+  SmallMessages c;
   const size_t home = home_of(c, "key"), first = (home + 1) % 3, second = (home + 2) % 3;
-  // Each command shares a field with the next, so that they form one causal delta.
-  const auto write_fields = [&](const std::string& value) {
-    for (int field = 0; field < 1000; ++field) {
-      REQUIRE(
-          c.redis(home, absl::StrCat("HSET key ", field, " ", value, " ", field + 1, " ", value))
-              .starts_with(":"));
-    }
-    c.run_for(5'000);
-  };
   SUBCASE("the key is new") {}
-  SUBCASE("the key is overwritten") { write_fields("old"); }
-  c.link_filter = [](size_t, size_t, const pb::PeerMessage& m) { return carries_data(m); };
-  write_fields("new");
-  const MemoryDisk::Records before = entries_of(c, first, "key");
-  // One owner gets one part of a snapshot, and the other gets nothing.
-  c.link_filter = [&](size_t from, size_t to, const pb::PeerMessage& m) {
-    return carries_data(m) && (to == second || (from == home && m.snapshot_part().part() > 0));
-  };
-  c.run_for(10'000);
-  REQUIRE(entries_of(c, first, "key") != before);
-  c.stop(home);
-  c.run_for(10'000);
-  const std::string name = absl::StrCat("n", home + 1);
-  REQUIRE(c.change(first, {.kind = Kind::kRemove, .node = name, .accept_loss = true}) == "");
-  c.heal();
+  SUBCASE("the key is overwritten") { c.write_linked_fields(home, "old"); }
+  SUBCASE("counters are reset") {
+    for (int field = 0; field < 1000; ++field)
+      c.redis(home, absl::StrCat("HINCRBY key ", field, " 5"));
+    c.run_for(5'000);
+  }
+  c.drop_all_data();
+  c.write_linked_fields(home, "new");
+  c.lose_source(home, /*parts=*/1);
   CHECK(entries_of(c, first, "key") == entries_of(c, second, "key"));
   CHECK(c.redis(second, "HVALS key").find("new") != std::string::npos);
+}
+
+TEST_CASE("D16: a part of an oversized set does not revive its expired elements") {
+  // Unless the source is the first owner, that owner purges the set at once.
+  for (size_t source = 0; source < 3; ++source) {
+    SmallMessages c;
+    c.create_bucket({"sets", BucketType::kOrswot, /*ttl_seconds=*/200, 3, 1, 1});
+    const auto add_linked_elements = [&](const std::string& prefix, int count) {
+      ClientRequest request = make_request(Operation::kSetAdd, "key", "sets");
+      for (int i = 0; i < count; i += 10) {
+        request.elements.clear();
+        for (int j = i; j <= i + 10; ++j) request.elements.push_back(absl::StrCat(prefix, j));
+        REQUIRE(c.succeeds(source, request));
+      }
+    };
+    add_linked_elements("old", 1500);
+    c.run_for(195'000);
+    c.drop_all_data();
+    c.run_for(6'000);
+    add_linked_elements("new", 3000);
+    c.lose_source(source, /*parts=*/4);
+    const size_t first = (source + 1) % 3, second = (source + 2) % 3;
+    CHECK(entries_of(c, first, "key") == entries_of(c, second, "key"));
+    CHECK(entries_of(c, second, "old").empty());
+    CHECK_FALSE(entries_of(c, second, "new").empty());
+  }
 }
 
 TEST_CASE("D24: a record that one disk has lost is neither served nor spread") {

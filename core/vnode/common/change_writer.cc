@@ -77,14 +77,14 @@ void ChangeWriter::forward_under_own_dot(const KeyTask& task, const types::Edit&
   for (const types::EntryChange& change : edit.changes) {
     const Entry& before = change.before ? *change.before : kAbsent;
     const Entry& after = change.after ? *change.after : kAbsent;
-    if (!change.is_local && before.live != after.live) logged_dot.subkeys.push_back(change.subkey);
+    if (!change.is_local && !before.has_same_data(after))
+      logged_dot.subkeys.push_back(change.subkey);
   }
   if (logged_dot.subkeys.empty() || vnode.is_sole_owner()) return;
   vnode.clock.add(logged_dot.dot);
   open_group().dots.push_back(logged_dot.dot);
   ++open_group().unlogged_dots;
   write_log(task, logged_dot);
-  // An incomplete vnode sends no gossip, but a home waits for its dots (H2).
   replicate(task, std::move(logged_dot));
 }
 

@@ -69,7 +69,7 @@ absl::Status Merger::receive_key(const pb::KeyUpdate& update, const MergeTask& p
   turn.cache.prefetch(task.hash);
   const Bucket* bucket = turn.configuration.bucket(task.bucket);
   MergeTask merge = prototype;
-  merge.omits_dots = update.omits_dots();
+  merge.must_forward &= update.omits_dots();
   const bool is_disk_full = turn.env.disk.free_space() == FreeSpace::kVeryLow;
   if (is_disk_full) turn.env.mark(Mark::kMergeIntoFullDisk);
   for (const pb::KeyEntry& e : update.entries()) {
@@ -135,7 +135,7 @@ TaskStatus Merger::merge(KeyTask& task, TaskInput input) {
   if (!is_bucket_dropped) {
     const types::Edit edit = type.replace(task.load.state, merge_entries(task, base_before));
     ChangeWriter(*this).store(task, type, edit);
-    if (merge.omits_dots) ChangeWriter(*this).forward_under_own_dot(task, edit);
+    if (merge.must_forward) ChangeWriter(*this).forward_under_own_dot(task, edit);
   }
   snapshot_.record_merge(task);
   collector_.begin_strips();  // the new dots may have made stored contexts redundant
@@ -275,7 +275,7 @@ types::DataType::Replacements Merger::merge_entries(const KeyTask& task,
     Entry after = crdt::merge(kind, {before, implicit_context.for_entry(task, remote.subkey)},
                               {*remote.entry, merge.base});
     // An entry that is forwarded under a local dot needs its full context.
-    if (!merge.omits_dots || after.live == before.live)
+    if (!merge.must_forward || after.has_same_data(before))
       snapshot_.shorten_context(merge, before.context, &after.context);
     if (crdt::is_single_value(remote.subkey) && !remote.entry->live.empty() &&
         merge.snapshot_session_id == 0) {

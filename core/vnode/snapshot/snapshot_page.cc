@@ -7,6 +7,7 @@
 #include "core/base/assert.h"
 #include "core/storage/codec.h"
 #include "proto/peer.pb.h"
+#include "proto/storage.pb.h"
 
 namespace vordb::vnode {
 
@@ -55,6 +56,7 @@ std::optional<ReadRequest> SnapshotPage::next_read(Family data_family,
       if (std::optional<ReadRequest> next = causal_delta_->next_read(data_family)) return next;
       end_causal_delta();
     }
+    if (std::optional<ReadRequest> next = next_purge_read(data_family)) return next;
     if (next_ == rows_.size() || is_full()) return std::nullopt;
     const std::string key = key_of(rows_[next_].name);
     const bool dropped = !configuration.bucket(parsed(rows_[next_].name).bucket);
@@ -73,6 +75,56 @@ std::optional<ReadRequest> SnapshotPage::next_read(Family data_family,
   }
 }
 
+// The removals precede the key's entries. Otherwise a renewed expiration time would revive the
+// purged data at the receiver (D12), until the end of the transfer or, if that never comes, for
+// good.
+std::optional<ReadRequest> SnapshotPage::next_purge_read(Family data_family) {
+  const auto point_read = [&](Step step, Table table, std::string_view name) {
+    step_ = step;
+    ReadRequest read = request(data_family, table, name, /*limit=*/1);
+    read.end.clear();
+    return read;
+  };
+  if (!purge_dot_.empty()) return point_read(Step::kPurge, Table::kDots, purge_dot_);
+  if (!purged_subkeys_.empty())
+    return point_read(Step::kPurgedEntry, Table::kEntries, oversized_key_ + purged_subkeys_.back());
+  if (next_purge_.empty() || is_full()) return std::nullopt;
+  step_ = Step::kNextPurge;
+  ReadRequest row = request(data_family, Table::kPurges, next_purge_, /*limit=*/1);
+  row.end = record_key(bounds_.id, Table::kPurges, prefix_end(oversized_key_));
+  return row;
+}
+
+absl::Status SnapshotPage::consume_purge(const ReadResult& result) {
+  purge_dot_.clear();
+  ++records_;
+  if (result.records.empty()) return absl::OkStatus();
+  pb::DotRecord record;
+  absl::Status decoded = decode_record(result.records[0].key, result.records[0].value, &record);
+  if (!decoded.ok()) return decoded;
+  for (const std::string& subkey : record.subkeys()) {
+    if (!crdt::guards_key(subkey)) purged_subkeys_.push_back(subkey);
+  }
+  records_ += purged_subkeys_.size();
+  keys_.push_back(
+      {record.bucket_id(), record.key(), /*dots=*/{}, /*entries=*/{}, /*is_oversized=*/true});
+  return absl::OkStatus();
+}
+
+absl::Status SnapshotPage::consume_purged_entry(const ReadResult& result) {
+  auto entry = std::make_shared<Entry>();
+  for (const Record& record : result.records) {
+    absl::Status decoded = decode_entry(record.key, record.value, entry.get());
+    if (!decoded.ok()) return decoded;
+  }
+  bytes_ += purged_subkeys_.back().size();
+  // An entry that was written again must not precede the expiration time (D3).
+  if (entry->live.empty())
+    keys_.back().entries.push_back({purged_subkeys_.back(), std::move(entry)});
+  purged_subkeys_.pop_back();
+  return absl::OkStatus();
+}
+
 absl::Status SnapshotPage::consume(const ReadResult& result, const Configuration& configuration) {
   if (!result.status.ok()) return result.status;
   switch (step_) {
@@ -87,6 +139,18 @@ absl::Status SnapshotPage::consume(const ReadResult& result, const Configuration
       return absl::OkStatus();
     case Step::kCausalDelta:
       return causal_delta_->consume(result, configuration);
+    case Step::kNextPurge:
+      next_purge_.clear();
+      for (const Record& row : result.records) {
+        if (row.key.size() < kDotNameBytes) return absl::DataLossError("corrupt index of purges");
+        purge_dot_ = row.key.substr(row.key.size() - kDotNameBytes);
+        next_purge_ = row.key.substr(kTablePrefixBytes) + '\0';
+      }
+      return absl::OkStatus();
+    case Step::kPurge:
+      return consume_purge(result);
+    case Step::kPurgedEntry:
+      return consume_purged_entry(result);
   }
   return absl::OkStatus();
 }
@@ -136,7 +200,10 @@ void SnapshotPage::end_causal_delta() {
   const CausalDelta causal_delta = *std::exchange(causal_delta_, std::nullopt);
   const std::string key = key_of(rows_[next_].name);
   // A key whose causal delta exceeds one message is sent without dots, and is not tried again.
-  if (causal_delta.keys().empty()) oversized_key_ = key;
+  if (causal_delta.keys().empty()) {
+    oversized_key_ = next_purge_ = key;
+    return;
+  }
   for (const CausalDelta::Key& included : causal_delta.keys()) {
     for (const KeyEntry& e : included.entries) {
       if (!e.entry->is_empty()) sent_entries_.insert(key + e.subkey);
@@ -167,7 +234,9 @@ void SnapshotPage::end_key() {
 }
 
 void SnapshotPage::add_to(pb::Updates* updates) const {
-  for (const CausalDelta::Key& key : keys_) key.add_to(updates);
+  for (const CausalDelta::Key& key : keys_) {
+    if (!key.entries.empty()) key.add_to(updates);
+  }
 }
 
 SnapshotPosition SnapshotPage::next_position() const {
@@ -176,8 +245,10 @@ SnapshotPosition SnapshotPage::next_position() const {
     position.table = Table::kDots;
     return position;
   }
-  position.name = rows_[next_ - 1].name + '\0';  // the smallest name after the last one sent
+  // The smallest name after the last one sent. A part may consist of removals.
+  position.name = next_ == 0 ? begin_ : rows_[next_ - 1].name + '\0';
   position.oversized_key = oversized_key_;
+  position.next_purge = next_purge_;
   position.sent_entries.insert(sent_entries_.lower_bound(position.name), sent_entries_.end());
   return position;
 }

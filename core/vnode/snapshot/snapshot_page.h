@@ -44,7 +44,8 @@ struct SnapshotPosition {
   std::string name;  // the first record of the part, without the table prefix
   absl::btree_set<std::string> sent_entries;  // entries after `name` that were already sent
   std::string oversized_key;                  // a key whose causal delta is too large, or empty
-  VORDB_FIELDS(SnapshotPosition, table, name, sent_entries, oversized_key)
+  std::string next_purge;  // if not empty, the first of its rows in Table::kPurges yet to be sent
+  VORDB_FIELDS(SnapshotPosition, table, name, sent_entries, oversized_key, next_purge)
 };
 
 class SnapshotPage {
@@ -56,7 +57,8 @@ class SnapshotPage {
         limits_(limits),
         begin_(begin.name),
         sent_entries_(begin.sent_entries),
-        oversized_key_(begin.oversized_key) {}
+        oversized_key_(begin.oversized_key),
+        next_purge_(begin.next_purge) {}
 
   // Returns the next read, or nullopt if the part is complete.
   std::optional<ReadRequest> next_read(Family data_family, const Configuration& configuration);
@@ -77,8 +79,17 @@ class SnapshotPage {
     VORDB_FIELDS(Row, name, entry, bytes)
   };
   // The subject of the read in progress: the page of entries, the next key that appears in the
-  // log's index, the index rows of that key, or the key's causal delta.
-  enum class Step : uint8_t { kRows, kNextEntryDot, kEntryDots, kCausalDelta };
+  // log's index, the index rows of that key, or the key's causal delta. For an oversized key: the
+  // index row of its next purge, the log record of that purge, or one of its entries.
+  enum class Step : uint8_t {
+    kRows,
+    kNextEntryDot,
+    kEntryDots,
+    kCausalDelta,
+    kNextPurge,
+    kPurge,
+    kPurgedEntry
+  };
 
   ReadRequest request(Family data_family, Table table, std::string_view begin,
                       uint32_t limit) const;
@@ -89,6 +100,11 @@ class SnapshotPage {
   // Adds the key's remaining entries, without dots.
   void end_key();
   absl::Status consume_rows(const ReadResult& result);
+  // Reads the removals of the oversized key's purges. Returns nullopt if the part is full, or has
+  // them all.
+  std::optional<ReadRequest> next_purge_read(Family data_family);
+  absl::Status consume_purge(const ReadResult& result);
+  absl::Status consume_purged_entry(const ReadResult& result);
 
   CausalDelta::Bounds bounds_;
   PartLimits limits_;
@@ -106,9 +122,12 @@ class SnapshotPage {
   size_t records_ = 0;
   absl::btree_set<std::string> sent_entries_;  // entries already sent in a causal delta
   std::string oversized_key_;
+  std::string next_purge_;
+  std::string purge_dot_;  // the dot_name() of the purge whose log record is to be read, or empty
+  std::vector<std::string> purged_subkeys_;  // the unread entries of the current purge
   VORDB_FIELDS(SnapshotPage, bounds_, limits_, begin_, step_, has_read_rows_, rows_, has_more_,
                next_, next_index_row_, is_index_exhausted_, causal_delta_, keys_, bytes_, records_,
-               sent_entries_, oversized_key_)
+               sent_entries_, oversized_key_, next_purge_, purge_dot_, purged_subkeys_)
 };
 
 }  // namespace vordb::vnode
