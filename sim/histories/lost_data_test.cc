@@ -284,6 +284,23 @@ TEST_CASE("D16: a part of an oversized set does not revive its expired elements"
   }
 }
 
+TEST_CASE("D16: an incomplete owner repeats its lost deltas") {
+  Sites c("aa");
+  c.write_keys(0);
+  c.run_for(5'000);
+  c.link_filter = [](size_t from, size_t to, const pb::PeerMessage& m) {
+    return m.has_snapshot_part() || (from == 2 && to == 0 && m.has_delta()) ||
+           (from == 1 && carries_data(m));
+  };
+  c.add('a');
+  c.run_for(20'000);
+  for (int key = 0; key < kKeys; ++key)
+    REQUIRE(c.succeeds(2, make_request(Operation::kPut, absl::StrCat("new", key))));
+  c.run_for(5'000);
+  REQUIRE(entries_of(c, 2).size() == kKeys);
+  CHECK(entries_of(c, 0, "new").size() == kKeys);
+}
+
 TEST_CASE("D24: a record that one disk has lost is neither served nor spread") {
   for (size_t victim = 0; victim < 3; ++victim) {
     Sites c("aaa");

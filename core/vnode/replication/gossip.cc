@@ -33,8 +33,8 @@ void Gossip::begin_requested_round(NodeNumber to) {
   begin(to, /*is_requested=*/true, /*active_replicas=*/{});
 }
 
-// A vnode without a full copy of the partition (an incomplete one) sends nothing, because its
-// entries may contain dots that its clock lacks.
+// The entries of a vnode without a full copy of the partition (an incomplete one) may contain dots
+// that its clock lacks. It only repeats its own lost deltas, for which a new home would wait (H2).
 void Gossip::begin(NodeNumber to, bool is_requested,
                    const std::vector<crdt::ReplicaId>& active_replicas,
                    const crdt::VnodeClock* dots) {
@@ -43,12 +43,15 @@ void Gossip::begin(NodeNumber to, bool is_requested,
   const bool receives = contains(vnode.roles.receivers, to);
   if (!receives || !peer || !peer->is_activated || state_.gossip_.in_round(to, is_requested))
     return;
-  if (!vnode.durable.status.is_complete) return;
   const VnodeKnobs& knobs = turn.env.knobs.vnode;
   // Voids are dots that were lost with a disk, which no owner can send (D9). `omitted` collects the
   // dots that this round does not send.
   const crdt::VnodeClock known = dots ? *dots : vnode.durable.clock_without_voids();
   crdt::VnodeClock omitted = peer->covered_dots();
+  for (const crdt::VnodeClock::Replica& replica : known.replicas()) {
+    if (!vnode.durable.status.is_complete && replica.id.node != vnode.self.node)
+      omitted.join(replica);
+  }
   for (const crdt::ReplicaId& replica : active_replicas) {
     const crdt::VnodeClock::Range tail{omitted.highest_of(replica) + 1, known.highest_of(replica)};
     if (tail.first <= tail.last && !turn.env.buggify(VnodeFaultPoint::kGossipInFlightMutations))
@@ -88,9 +91,10 @@ void Gossip::finish(const GossipRound& round, const CausalDelta& causal_delta, b
   // None of the dots looked up is in the log, so the next round starts after them.
   if (causal_delta.included_dots().empty() && round.last)
     state_.gossip_.skip_through(round.to, *round.last);
-  if (causal_delta.empty()) return;
-  VORDB_ASSERT(vnode.durable.status.is_complete,
-               "only a replica with a full copy of the partition may send gossip");
+  // An incomplete vnode must not offer a snapshot.
+  if (causal_delta.empty() ||
+      (causal_delta.first_unlogged_dot() && !vnode.durable.status.is_complete))
+    return;
   pb::PeerMessage message;
   CausalDeltaReader(*this, state_).add_updates(causal_delta, message.mutable_gossip());
   message.mutable_gossip()->set_unlogged(causal_delta.first_unlogged_dot().has_value());
