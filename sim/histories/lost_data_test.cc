@@ -42,13 +42,16 @@ void tamper(Sites& c, size_t node, std::string_view part, const MemoryDisk::Reco
   c.run_for(3'000);
 }
 
-size_t home_of(Sites& c, std::string_view name) {
-  const Configuration& configuration = *c.shard(0, 0).configuration();
+PlacementId placement_of(Sites& c, std::string_view name) {
+  const Configuration& configuration = c.configuration(0);
   const Bucket& bucket = *configuration.bucket(std::string_view("redis-0"));
   const std::string key = redis::stored_key(name);
-  const PlacementId placement =
-      coordinator::placement_of(bucket, key, cluster::ring_hash(bucket.id, key), configuration);
-  return configuration.home(placement, configuration.site_of(1)).node - 1;
+  return coordinator::placement_of(bucket, key, cluster::ring_hash(bucket.id, key), configuration);
+}
+
+size_t home_of(Sites& c, std::string_view name) {
+  const Configuration& configuration = c.configuration(0);
+  return configuration.home(placement_of(c, name), configuration.site_of(1)).node - 1;
 }
 
 // Runs a request, and repeats it while the replicas of its key differ.
@@ -75,13 +78,13 @@ uint64_t total(Sites& c, uint64_t ShardStats::*stat) {
   return sum;
 }
 
-// Three nodes with a database, on which a causal delta of 20 KB is oversized (D16).
+// Three nodes with a database, on which a causal delta above `max_bytes` is oversized (D16).
 struct SmallMessages : Sites {
-  SmallMessages() : Sites("") {
-    options.max_reply_bytes = 20'000;
+  explicit SmallMessages(uint8_t replicas = 3, uint64_t max_bytes = 20'000) : Sites("") {
+    options.max_reply_bytes = max_bytes;
     for (int node = 0; node < 3; ++node) add('a');
     run_for(20'000);
-    create_database();
+    create_bucket({"redis-0", BucketType::kRedis, 0, replicas, 1, 1});
   }
   void drop_all_data() {
     link_filter = [](size_t, size_t, const pb::PeerMessage& m) { return carries_data(m); };
@@ -94,10 +97,9 @@ struct SmallMessages : Sites {
     }
     run_for(5'000);
   }
-  // Removes `source` after the next node has received `parts` parts of a snapshot, and the third
+  // Removes `source` after `first` has received `parts` parts of a snapshot, and the third node
   // nothing.
-  void lose_source(size_t source, uint64_t parts) {
-    const size_t first = (source + 1) % 3;
+  void lose_source(size_t source, size_t first, uint64_t parts) {
     const MemoryDisk::Records before = entries_of(*this, first, "key");
     link_filter = [=](size_t from, size_t to, const pb::PeerMessage& m) {
       return carries_data(m) &&
@@ -109,7 +111,6 @@ struct SmallMessages : Sites {
     run_for(10'000);
     const std::string name = absl::StrCat("n", source + 1);
     REQUIRE(change(first, {.kind = Kind::kRemove, .node = name, .accept_loss = true}) == "");
-    heal();
   }
 };
 
@@ -253,15 +254,41 @@ TEST_CASE("D16: replicas converge after the loss of the source of an oversized k
   }
   c.drop_all_data();
   c.write_linked_fields(home, "new");
-  c.lose_source(home, /*parts=*/1);
+  c.lose_source(home, first, /*parts=*/1);
+  c.heal();
   CHECK(entries_of(c, first, "key") == entries_of(c, second, "key"));
   CHECK(c.redis(second, "HVALS key").find("new") != std::string::npos);
+}
+
+TEST_CASE("D16: a new owner gets the part of an oversized key that the survivor has copied") {
+  SmallMessages c(/*replicas=*/2);
+  const auto owners =
+      c.configuration(0).owners(placement_of(c, "key"), c.configuration(0).site_of(1));
+  const size_t source = owners[0] - 1, first = owners[1] - 1;
+  c.drop_all_data();
+  c.write_linked_fields(source, "new");
+  c.lose_source(source, first, /*parts=*/1);
+  c.heal();
+  CHECK(entries_of(c, first, "key") == entries_of(c, 3 - source - first, "key"));
+}
+
+TEST_CASE("D16: a value that exceeds a message is copied with its dot") {
+  SmallMessages c;
+  c.drop_all_data();
+  REQUIRE(c.redis(0, "SET key " + std::string(30'000, 'x')) == "+OK\r\n");
+  int copies = 0;
+  c.link_filter = [&](size_t, size_t, const pb::PeerMessage& m) {
+    for (const pb::KeyUpdate& key : m.snapshot_part().updates().keys()) copies += key.dots_size();
+    return false;
+  };
+  c.run_for(20'000);
+  CHECK(copies == 2);
 }
 
 TEST_CASE("D16: a part of an oversized set does not revive its expired elements") {
   // Unless the source is the first owner, that owner purges the set at once.
   for (size_t source = 0; source < 3; ++source) {
-    SmallMessages c;
+    SmallMessages c(/*replicas=*/3, /*max_bytes=*/100'000);  // enough for one step of a purge
     c.create_bucket({"sets", BucketType::kOrswot, /*ttl_seconds=*/200, 3, 1, 1});
     const auto add_linked_elements = [&](const std::string& prefix, int count) {
       ClientRequest request = make_request(Operation::kSetAdd, "key", "sets");
@@ -271,16 +298,28 @@ TEST_CASE("D16: a part of an oversized set does not revive its expired elements"
         REQUIRE(c.succeeds(source, request));
       }
     };
-    add_linked_elements("old", 1500);
+    add_linked_elements("old", 2500);
     c.run_for(195'000);
     c.drop_all_data();
     c.run_for(6'000);
     add_linked_elements("new", 3000);
-    c.lose_source(source, /*parts=*/4);
     const size_t first = (source + 1) % 3, second = (source + 2) % 3;
+    c.lose_source(source, first, /*parts=*/5);
+    const auto has_element = [&](std::string_view prefix) {
+      return std::ranges::any_of(entries_of(c, second, prefix), [](const auto& record) {
+        crdt::Entry entry;
+        return decode_entry(record.first.second, record.second, &entry).ok() && !entry.live.empty();
+      });
+    };
+    // Check after each message that the third owner has merged.
+    c.link_filter = [&](size_t, size_t to, const pb::PeerMessage& m) {
+      if (to == second && carries_data(m)) CHECK_FALSE((has_element("old") && has_element("new")));
+      return false;
+    };
+    c.run_for(20'000);
     CHECK(entries_of(c, first, "key") == entries_of(c, second, "key"));
-    CHECK(entries_of(c, second, "old").empty());
-    CHECK_FALSE(entries_of(c, second, "new").empty());
+    CHECK_FALSE(has_element("old"));
+    CHECK(has_element("new"));
   }
 }
 

@@ -71,23 +71,6 @@ void ChangeWriter::store(const KeyTask& task, const types::DataType& type,
   }
 }
 
-void ChangeWriter::forward_under_own_dot(const KeyTask& task, const types::Edit& edit) {
-  static const Entry kAbsent;
-  LoggedDot logged_dot{{vnode.self, vnode.clock.highest_of(vnode.self) + 1}, {}, std::nullopt};
-  for (const types::EntryChange& change : edit.changes) {
-    const Entry& before = change.before ? *change.before : kAbsent;
-    const Entry& after = change.after ? *change.after : kAbsent;
-    if (!change.is_local && !before.has_same_data(after))
-      logged_dot.subkeys.push_back(change.subkey);
-  }
-  if (logged_dot.subkeys.empty() || vnode.is_sole_owner()) return;
-  vnode.clock.add(logged_dot.dot);
-  open_group().dots.push_back(logged_dot.dot);
-  ++open_group().unlogged_dots;
-  write_log(task, logged_dot);
-  replicate(task, std::move(logged_dot));
-}
-
 // A wake-up need not wait for the commit: it shows no data, and the pop follows this edit.
 void ChangeWriter::notify_observers(const KeyTask& task, const types::DataType& type,
                                     const types::Edit& edit) {

@@ -39,9 +39,6 @@ class ChangeWriter : Component {
 
   // Stores an edit that is not a new mutation: the result of a merge, or local garbage collection.
   void store(const KeyTask& task, const types::DataType& type, const types::Edit& edit);
-  // Logs and replicates a new local dot for the entries whose values a stored edit has changed. It
-  // stands in for their own dots, which are missing (D16).
-  void forward_under_own_dot(const KeyTask& task, const types::Edit& edit);
   // Stores the result of a request under its idempotency key, for retries (D17).
   void store_result(const KeyedResult& result);
   // Adds another owner's dot to the vnode clock. The caller must also call write_log().

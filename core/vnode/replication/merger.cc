@@ -135,7 +135,7 @@ TaskStatus Merger::merge(KeyTask& task, TaskInput input) {
   if (!is_bucket_dropped) {
     const types::Edit edit = type.replace(task.load.state, merge_entries(task, base_before));
     ChangeWriter(*this).store(task, type, edit);
-    if (merge.must_forward) ChangeWriter(*this).forward_under_own_dot(task, edit);
+    if (merge.must_forward) forward_under_own_dot(task, *bucket, edit);
   }
   snapshot_.record_merge(task);
   collector_.begin_strips();  // the new dots may have made stored contexts redundant
@@ -259,6 +259,35 @@ void Merger::add_dots(const KeyTask& task, bool is_bucket_dropped) {
   }
 }
 
+// An incomplete vnode may never have had an entry that a purge has removed, unlike its peers.
+bool Merger::is_forwarded(const Entry& before, const Entry& after) const {
+  return !after.has_same_data(before) || (after.live.empty() && !vnode.status.is_complete);
+}
+
+void Merger::forward_under_own_dot(const KeyTask& task, const Bucket& bucket,
+                                   const types::Edit& edit) {
+  static const Entry kAbsent;
+  LoggedDot logged{{vnode.self, vnode.clock.highest_of(vnode.self) + 1}, {}, std::nullopt};
+  bool has_removal = false;
+  for (const types::EntryChange& change : edit.changes) {
+    const Entry& after = change.after ? *change.after : kAbsent;
+    if (change.is_local || !is_forwarded(change.before ? *change.before : kAbsent, after)) continue;
+    logged.subkeys.push_back(change.subkey);
+    has_removal |= after.live.empty();
+  }
+  if (logged.subkeys.empty() || vnode.is_sole_owner()) return;
+  // As with the original purge, no repair may carry the expiration time without the removals (D12).
+  logged.is_purge = has_removal && vnode.status.is_complete && bucket.has_expiry_entries();
+  if (logged.is_purge && !std::ranges::count(logged.subkeys, crdt::meta_subkey()))
+    logged.subkeys.insert(logged.subkeys.begin(), crdt::meta_subkey());
+  vnode.clock.add(logged.dot);
+  open_group().dots.push_back(logged.dot);
+  ++open_group().unlogged_dots;
+  ChangeWriter(*this).write_log(task, logged);
+  // Peers catch up only from complete owners (D18).
+  if (!vnode.status.is_complete) ChangeWriter(*this).replicate(task, std::move(logged));
+}
+
 // Returns the entries that change. `base_before` is the base without the dots of this update.
 types::DataType::Replacements Merger::merge_entries(const KeyTask& task,
                                                     const crdt::VersionVector& base_before) {
@@ -275,7 +304,7 @@ types::DataType::Replacements Merger::merge_entries(const KeyTask& task,
     Entry after = crdt::merge(kind, {before, implicit_context.for_entry(task, remote.subkey)},
                               {*remote.entry, merge.base});
     // An entry that is forwarded under a local dot needs its full context.
-    if (!merge.must_forward || after.has_same_data(before))
+    if (!merge.must_forward || !is_forwarded(before, after))
       snapshot_.shorten_context(merge, before.context, &after.context);
     if (crdt::is_single_value(remote.subkey) && !remote.entry->live.empty() &&
         merge.snapshot_session_id == 0) {

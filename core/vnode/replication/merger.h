@@ -50,6 +50,10 @@ class Merger : Component {
   // the sender has lost or reverted (D24). Returns whether that is the case.
   bool discard_unfounded_deletions(KeyTask& task, const types::DataType& type);
   void add_dots(const KeyTask& task, bool is_bucket_dropped);
+  // Logs a new local dot for the entries of a stored edit that arrived without their own dots, so
+  // that they reach the other owners even if the source is lost (D16).
+  void forward_under_own_dot(const KeyTask& task, const Bucket& bucket, const types::Edit& edit);
+  bool is_forwarded(const crdt::Entry& before, const crdt::Entry& after) const;
   types::DataType::Replacements merge_entries(const KeyTask& task,
                                               const crdt::VersionVector& base_before);
 

@@ -1,5 +1,6 @@
 #include "core/vnode/snapshot/snapshot_page.h"
 
+#include <algorithm>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -186,14 +187,21 @@ void SnapshotPage::begin_causal_delta(const ReadResult& index_rows) {
   // Derived entries are never replicated. If the index read was truncated, any entry may
   // have been touched.
   std::vector<std::string> subkeys;
+  uint64_t row_bytes = 0;
   for (size_t i = next_; i < rows_.size() && rows_[i].name.starts_with(key); ++i) {
+    row_bytes += rows_[i].bytes;
     const std::string_view subkey = std::string_view(rows_[i].name).substr(key.size());
     if (crdt::is_derived(subkey) || sent_entries_.contains(rows_[i].name)) continue;
     if (index_rows.more || touched.contains(entry_dots_prefix(first.bucket, first.key, subkey)))
       subkeys.emplace_back(subkey);
   }
   if (subkeys.empty()) return end_key();
-  causal_delta_ = CausalDelta::from_entries(bounds_, first.bucket, std::string(first.key), subkeys);
+  // A value that exceeds a message is sent in any case, and its dots add little.
+  CausalDelta::Bounds bounds = bounds_;
+  bounds.max_key_bytes =
+      std::min(limits_.key_bytes,
+               std::max<uint64_t>(bounds.max_key_bytes, row_bytes + bounds.max_key_bytes / 16));
+  causal_delta_ = CausalDelta::from_entries(bounds, first.bucket, std::string(first.key), subkeys);
 }
 
 void SnapshotPage::end_causal_delta() {

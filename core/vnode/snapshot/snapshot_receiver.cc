@@ -124,10 +124,13 @@ void SnapshotReceiver::receive(const pb::SnapshotPart& part, const ReplicaId& fr
   common.hlc = Hlc{part.updates().hlc()};
   common.is_background = true;
   common.snapshot_session_id = part.receiver_session();
-  common.must_forward = std::ranges::any_of(vnode.roles.peers, [&](NodeNumber peer) {
-    const PeerView* view = vnode.peers.find_current(peer, vnode.peer_context(turn.configuration));
-    return peer != from.node && !(view && view->covered_dots().covers(snapshot.tail().clock));
-  });
+  // The entries can outlive their dots only if a complete owner lacks those, which may be this one.
+  common.must_forward =
+      vnode.status.is_complete || std::ranges::any_of(vnode.roles.peers, [&](NodeNumber peer) {
+        const PeerView* view =
+            vnode.peers.find_current(peer, vnode.peer_context(turn.configuration));
+        return peer != from.node && !(view && view->covered_dots().covers(snapshot.tail().clock));
+      });
   turn.metrics.replication.snapshot_bytes_received += part.ByteSizeLong();
   for (const pb::KeyUpdate& key : part.updates().keys()) {
     turn.metrics.replication.snapshot_entries_received += uint64_t(key.entries_size());

@@ -1,6 +1,5 @@
 #include "core/vnode/snapshot/snapshot_sender.h"
 
-#include <algorithm>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -101,13 +100,10 @@ std::optional<ReadRequest> SnapshotSender::next_read(const SnapshotSession& sess
     return clock;
   }
   if (session.begin.table == Table::kEntries) {
-    if (!task.page) {
-      const PartLimits limits = part_limits(task);
-      const CausalDelta::Bounds bounds{
-          vnode.id, session.disk_snapshot, std::min(limits.key_bytes, turn.options.max_reply_bytes),
-          BodyLimits::of(turn.env.knobs.vnode), crdt::VnodeClock(vnode.log.trimmed_through())};
-      task.page = SnapshotPage(bounds, limits, session.begin);
-    }
+    const CausalDelta::Bounds bounds{vnode.id, session.disk_snapshot, turn.options.max_reply_bytes,
+                                     BodyLimits::of(turn.env.knobs.vnode),
+                                     crdt::VnodeClock(vnode.log.trimmed_through())};
+    if (!task.page) task.page = SnapshotPage(bounds, part_limits(task), session.begin);
     return task.page->next_read(column_family(), turn.configuration);
   }
   ReadRequest rows = table_read(session.begin.table);
