@@ -7,6 +7,7 @@
 #include "core/cluster/consensus/config_operations.h"
 #include "core/env/marks.h"
 #include "core/env/vnode_fault_points.h"
+#include "core/vnode/common/change_writer.h"
 #include "core/vnode/replication/stability_tracker.h"
 
 namespace vordb::vnode {
@@ -150,9 +151,8 @@ void Handoff::salvage() {
   }
   if (!StabilityTracker(*this).try_seal_lost_replicas()) return;
   // No log has this dot, so every other owner fetches a snapshot, even if its clock is equal.
-  const crdt::Dot marker{vnode.self, vnode.clock.highest_of(vnode.self) + 1};
-  vnode.clock.add(marker);
-  open_group().dots.push_back(marker);
+  ChangeWriter writer(*this);
+  writer.add_own_dot(writer.next_dot());
   mutable_status().mark_complete();
   ++turn.metrics.replication.salvaged_vnodes;
   turn.env.mark(Mark::kSalvagePartition);

@@ -22,10 +22,7 @@ LoggedDot ChangeWriter::commit(const KeyTask& task, const types::DataType& type,
                                const types::Edit& edit, const types::Stamp& stamp,
                                std::optional<KeyedResult> result) {
   CommitGroup& group = open_group();
-  VORDB_ASSERT(!vnode.clock.contains(stamp.dot), "a dot must not be assigned twice");
-  const bool is_contiguous = vnode.clock.add(stamp.dot);
-  VORDB_ASSERT(is_contiguous, "a vnode's own dots must have no gaps (D7)");
-  group.dots.push_back(stamp.dot);
+  add_own_dot(stamp.dot);
   group.lowest_hlc = std::min(group.lowest_hlc, stamp.hlc);
   store(task, type, edit);
   if (result) store_result(*result);
@@ -161,6 +158,13 @@ void ChangeWriter::index_unstripped(const std::string& name, const Entry* old_en
   } else if (!was_indexed) {
     open_group().batch.put(column_family(), key, {});
   }
+}
+
+void ChangeWriter::add_own_dot(const Dot& dot) {
+  VORDB_ASSERT(!vnode.clock.contains(dot), "a dot must not be assigned twice");
+  const bool is_contiguous = vnode.clock.add(dot);
+  VORDB_ASSERT(is_contiguous, "a vnode's own dots must have no gaps (D7)");
+  open_group().dots.push_back(dot);
 }
 
 void ChangeWriter::add_remote_dot(const Dot& dot) {

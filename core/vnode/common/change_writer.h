@@ -17,12 +17,10 @@ class ChangeWriter : Component {
  public:
   explicit ChangeWriter(const Component& component) : Component(component) {}
 
+  crdt::Dot next_dot() const { return {vnode.self, vnode.clock.highest_of(vnode.self) + 1}; }
   // Returns the identity of the next local mutation, with the timestamp `hlc`.
   types::Stamp next_stamp(Hlc hlc) const {
-    return {{vnode.self, vnode.clock.highest_of(vnode.self) + 1},
-            hlc,
-            vnode.clock,
-            vnode.durable.status.seals.are_sealed_below(vnode.self)};
+    return {next_dot(), hlc, vnode.clock, vnode.durable.status.seals.are_sealed_below(vnode.self)};
   }
   // Commits a local mutation. Adds the dot of `stamp` to the vnode clock, and the changed entries,
   // the request's `result` and the log record to the batch.
@@ -41,6 +39,8 @@ class ChangeWriter : Component {
   void store(const KeyTask& task, const types::DataType& type, const types::Edit& edit);
   // Stores the result of a request under its idempotency key, for retries (D17).
   void store_result(const KeyedResult& result);
+  // Adds next_dot() to the vnode clock, without a log record.
+  void add_own_dot(const crdt::Dot& dot);
   // Adds another owner's dot to the vnode clock. The caller must also call write_log().
   void add_remote_dot(const crdt::Dot& dot);
   // Adds a dot that has no effect, because its bucket was dropped, to the vnode clock and the log.

@@ -267,7 +267,8 @@ bool Merger::is_forwarded(const Entry& before, const Entry& after) const {
 void Merger::forward_under_own_dot(const KeyTask& task, const Bucket& bucket,
                                    const types::Edit& edit) {
   static const Entry kAbsent;
-  LoggedDot logged{{vnode.self, vnode.clock.highest_of(vnode.self) + 1}, {}, std::nullopt};
+  ChangeWriter writer(*this);
+  LoggedDot logged{writer.next_dot(), {}, std::nullopt};
   bool has_removal = false;
   for (const types::EntryChange& change : edit.changes) {
     const Entry& after = change.after ? *change.after : kAbsent;
@@ -280,12 +281,11 @@ void Merger::forward_under_own_dot(const KeyTask& task, const Bucket& bucket,
   logged.is_purge = has_removal && vnode.status.is_complete && bucket.has_expiry_entries();
   if (logged.is_purge && !std::ranges::count(logged.subkeys, crdt::meta_subkey()))
     logged.subkeys.insert(logged.subkeys.begin(), crdt::meta_subkey());
-  vnode.clock.add(logged.dot);
-  open_group().dots.push_back(logged.dot);
+  writer.add_own_dot(logged.dot);
   ++open_group().unlogged_dots;
-  ChangeWriter(*this).write_log(task, logged);
+  writer.write_log(task, logged);
   // Peers catch up only from complete owners (D18).
-  if (!vnode.status.is_complete) ChangeWriter(*this).replicate(task, std::move(logged));
+  if (!vnode.status.is_complete) writer.replicate(task, std::move(logged));
 }
 
 // Returns the entries that change. `base_before` is the base without the dots of this update.

@@ -105,7 +105,7 @@ struct MergeTask {
   uint64_t bytes = 0;                // the approximate memory of `entries` and `dots`
   bool is_background = false;        // anti-entropy or snapshot data; no client waits for it
   bool is_repair = false;            // a push or gossip, which has the dots of all its changes (D3)
-  bool must_forward = false;  // snapshot data without its dots, which another owner lacks (D16)
+  bool must_forward = false;  // snapshot data that needs a local dot instead of its own (D16)
   VORDB_FIELDS(MergeTask, from, base, hlc, entries, dots, origins, partition_version,
                snapshot_session_id, bytes, is_background, is_repair, must_forward)
 };
