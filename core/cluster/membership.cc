@@ -72,7 +72,8 @@ void Membership::tick(Turn& turn) {
 
 void Membership::send_heartbeats(Context& ctx) {
   if (!liveness_.try_begin_heartbeat_round(ctx)) return;
-  if (!node_.is_member() && !config_log_.queue().has_pending_leaves()) return;
+  if (!node_.is_member() && !config_log_.queue().has_pending_leaves() && !rebuild_.is_leaving())
+    return;
   // A heartbeat from a node without vnodes would make other members wait for it to accept their
   // processes.
   if (!has_no_vnodes(ctx.service())) liveness_.send_heartbeats(ctx);

@@ -147,17 +147,17 @@ void Handshakes::probe_missing_members(Context& ctx) {
   // The first message already reports the member's last known process, so that a stale disk is
   // detected even if no response can get through.
   std::map<std::string, NodeNumber> expected;
-  size_t members = 0, present = 1;
+  bool has_missing_member = false;
   for (const Member& m : ctx.config().members) {
-    if (m.status == MemberStatus::kRemoved) continue;
-    ++members;
-    if (m.node == ctx.self()) continue;
+    if (!ctx.node.is_peer(m)) continue;
     expected[address_of(m)] = m.node;
-    if (is_missing(m, ctx)) continue;
-    ++present;
-    reachable.insert(address_of(m));
+    if (is_missing(m, ctx)) {
+      has_missing_member = true;
+    } else {
+      reachable.insert(address_of(m));
+    }
   }
-  if (present == members) return prober_.clear_hints();
+  if (!has_missing_member) return prober_.clear_hints();
   for (const std::string& address : candidate_addresses(ctx)) {
     if (!reachable.contains(address)) send({address, expected[address]}, ctx);
   }
@@ -171,7 +171,8 @@ void Handshakes::send(const Step& next, Context& ctx) {
   to_pb(ctx.clone_detector.history().last_serving, handshake->mutable_last_serving());
   for (const ProcessRecord& process : ctx.clone_detector.history().earlier_serving)
     to_pb(process, handshake->add_earlier_serving());
-  handshake->set_is_clone(has_no_vnodes(ctx.service()));
+  // A removed node may have the only copy of its removal, so its process must be accepted (C23).
+  handshake->set_is_clone(has_no_vnodes(ctx.service()) && ctx.node.is_member());
   handshake->set_member_nonce(ctx.node.member()->nonce);
   handshake->set_step(next.step);
   handshake->set_echo_nonce(next.echo_nonce);

@@ -132,6 +132,26 @@ TEST_CASE("membership: corrupt nodes leave one at a time and rejoin as new membe
   }
 }
 
+TEST_CASE("membership: a corrupt node that alone knows of its removal rejoins after a restart") {
+  for (const std::string address : {"h0:1", "h9:1"}) {
+    CAPTURE(address);
+    MembershipHarness harness(3);
+    grow_to(harness, 2);  // n1 is the only acceptor
+    harness.nodes[0]->has_corruption = true;
+    REQUIRE(harness.run_until(
+        60'000, [&] { return harness.nodes[0]->status() == MemberStatus::kRemoved; }));
+    harness.crash(1);
+    harness.run_ms(1'000);
+    harness.crash(0);
+    harness.nodes[0]->options.address = address;
+    harness.start(0);
+    harness.start(1);
+    REQUIRE(harness.configuration_of(1).is_member(1));
+    CHECK(harness.run_until(60'000,
+                            [&] { return harness.nodes[0]->number == 3 && harness.is_settled(); }));
+  }
+}
+
 TEST_CASE("membership: a corrupt node that leaves at an operator's request does not rejoin") {
   MembershipHarness harness(3);
   grow_to(harness, 3);
