@@ -129,7 +129,8 @@ TEST_CASE("swarm processes: the time limit and a signal both name the seed of a 
       CHECK(!poll_until(3'500, [&] { return has_exited(children[0]); }));
       kill(children[0], SIGCONT);
     }
-    CHECK(poll_until(30'000, [&] { return has_exited(process) && has_exited(children[0]); }));
+    // The two runs need 4 s of CPU time, which takes much longer on such a machine.
+    CHECK(poll_until(120'000, [&] { return has_exited(process) && has_exited(children[0]); }));
     kill(process, SIGKILL);
     int status = 0;
     waitpid(process, &status, 0);
