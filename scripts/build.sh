@@ -26,7 +26,7 @@ fi
 # The reporter ends when its input is closed, which happens however this script ends.
 report_elapsed_time() {
   until read -r -t 30 || [ $? -le 128 ]; do
-    printf '\nStill building: %d min %02d s%s\n' $((SECONDS / 60)) $((SECONDS % 60)) "${estimate:+ of $estimate}"
+    printf '\nStill building: %d min %02d s%s\n' $((SECONDS / 60)) $((SECONDS % 60)) "${estimate:+ (estimate: $estimate)}"
   done
 }
 exec 3> >(report_elapsed_time)
