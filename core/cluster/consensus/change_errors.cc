@@ -29,4 +29,11 @@ ClientError timeout_error(bool never_proposed) {
                      "configuration changes need a reachable majority of the members"};
 }
 
+ClientError leave_timeout_error() {
+  return {ErrorCode::kUnavailable, Outcome::kUnknown,
+          "timed out waiting for a majority of the members",
+          "start the other members, and keep the leaving node running until they no longer list "
+          "it: it may have the only copy of its removal"};
+}
+
 }  // namespace vordb::cluster

@@ -16,4 +16,7 @@ ClientError left_cluster_error();
 // No majority responded in time. The outcome is unknown unless `never_proposed`.
 ClientError timeout_error(bool never_proposed);
 
+// A leave has begun, but no majority has confirmed its end in time (C9). The outcome is unknown.
+ClientError leave_timeout_error();
+
 }  // namespace vordb::cluster

@@ -168,7 +168,7 @@ ChangeEffects ChangeQueue::expire(uint64_t now_us) {
   }
   std::erase_if(queue_, is_expired);
   for (const PendingLeave& leave : pending_leaves_) {
-    if (is_expired(leave)) effects.responses.push_back({leave.requester, timeout_error(false)});
+    if (is_expired(leave)) effects.responses.push_back({leave.requester, leave_timeout_error()});
   }
   std::erase_if(pending_leaves_, is_expired);
   return effects;

@@ -65,8 +65,9 @@ class HealthEvaluator {
     if (health_.has_left) {
       // Its configuration is outdated, and the members ignore it.
       warn("members", health_.node_id, fmt::format("{} has left its cluster.", health_.node_id),
-           "Ask a member instead: `vordb-cli check --host MEMBER`. To rejoin, start this node with "
-           "an empty data directory and seed_nodes.");
+           "Ask a member instead: `vordb-cli check --host MEMBER`. Keep this node running until "
+           "the members no longer list it. To rejoin, then start it with an empty data directory "
+           "and seed_nodes.");
       mark_critical();
       block_restart();
       summarize();
