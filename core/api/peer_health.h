@@ -62,6 +62,8 @@ struct PeerHealth {
   // Nodes that are expected to respond late or to exit: they are starting or stopping, or their
   // disk was slow recently.
   std::vector<NodeNumber> slow_nodes;
+  // Nodes, including this one, whose free disk space was recently below the reserve.
+  std::vector<NodeNumber> full_nodes;
   // Pairs of unsuspected members in which at least one cannot reach the other.
   std::vector<Link> broken_links;
   // The members of this node's site that are in another zone.
@@ -81,13 +83,16 @@ struct PeerHealth {
   bool is_slow(NodeNumber node) const {
     return std::binary_search(slow_nodes.begin(), slow_nodes.end(), node);
   }
+  bool is_full(NodeNumber node) const {
+    return std::binary_search(full_nodes.begin(), full_nodes.end(), node);
+  }
   bool is_link_broken(NodeNumber a, NodeNumber b) const {
     return std::binary_search(broken_links.begin(), broken_links.end(), Link(std::minmax(a, b)));
   }
 
   bool operator==(const PeerHealth&) const = default;
-  VORDB_FIELDS(PeerHealth, suspected_nodes, blocked_nodes, offline_nodes, slow_nodes, broken_links,
-               other_zone_nodes, round_trips, site_round_trip_us, clock_offsets)
+  VORDB_FIELDS(PeerHealth, suspected_nodes, blocked_nodes, offline_nodes, slow_nodes, full_nodes,
+               broken_links, other_zone_nodes, round_trips, site_round_trip_us, clock_offsets)
 };
 
 }  // namespace vordb

@@ -488,6 +488,13 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
   // Redis: if the rejection reveals that the owner has failed or is stale, choose another now.
   // Otherwise retry at the next tick.
   if (quorum.home.is_required()) {
+    // A fenced database waits only if an owner with free space can become the home (H5).
+    if (quorum.error->code == ErrorCode::kDiskFull &&
+        turn.configuration.fenced_database(quorum.read.bucket) &&
+        std::ranges::all_of(quorum.sets.nodes, [&](NodeNumber node) {
+          return turn.peers.is_full(node) || !turn.peers.is_available(node);
+        }))
+      return fail(op, *quorum.error);
     if (!quorum.home.record_rejection(quorum.sets, quorum.write->mutator, *quorum.error))
       return wait_for_owner(op);
     if (quorum.home.have_all_failed(quorum.sets)) return fail(op, *quorum.error);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <tuple>
 
 #include "core/base/sort_unique.h"
 #include "core/cluster/config/homes.h"
@@ -13,18 +14,19 @@ namespace {
 
 using HomeCounts = std::map<NodeNumber, size_t>;
 
-// Returns the owner that takes over from a stopping home, or 0 if none can. Among equally suitable
-// owners, it is the one that has received the fewest homes.
+// Returns the owner that takes over from a home that stops or has a full disk, or 0 if none can.
+// Among equally suitable owners, it is the one that has received the fewest homes.
 NodeNumber choose_next_home(const vnode::Vnode& vnode, const vnode::Turn& turn,
-                            HomeCounts& received) {
+                            const PeerHealth& peers, HomeCounts& received) {
   NodeNumber best = 0;
   const auto rank = [&](NodeNumber node) {
-    return std::pair(turn.configuration.member(node)->status != MemberStatus::kUp, received[node]);
+    return std::tuple(peers.is_full(node),
+                      turn.configuration.member(node)->status != MemberStatus::kUp, received[node]);
   };
   for (const NodeNumber owner : vnode.roles().owners) {
     const vnode::PeerView* view = vnode.state().peers.find(owner);
     if (!view || !view->is_complete || !turn.is_available(owner) ||
-        turn.configuration.is_stopping(owner))
+        turn.configuration.is_stopping(owner) || (peers.is_full(owner) && !turn.is_stopping))
       continue;
     if (best == 0 || rank(owner) < rank(best)) best = owner;
   }
@@ -98,10 +100,11 @@ std::optional<HomeMove> plan_replacement(const vnode::Vnode& vnode, const vnode:
     if (owner == home || !is_complete || !turn.is_available(owner) ||
         turn.configuration.is_stopping(owner))
       continue;
-    const bool is_connected = !has_broken_link(owner, peers, turn.configuration);
-    if (is_connected || (has_failed && !move))
+    const bool is_healthy =
+        !has_broken_link(owner, peers, turn.configuration) && !peers.is_full(owner);
+    if (is_healthy || (has_failed && !move))
       move = {vnode.id(), roles.partition_version, owner, /*is_failover=*/has_failed};
-    if (is_connected) break;
+    if (is_healthy) break;
   }
   return move;
 }
@@ -139,11 +142,11 @@ void add_homes(const VnodeSet& vnodes, const vnode::Turn& turn, const PeerHealth
       return;
     report.is_catching_up |= vnode.lags_behind_site(turn.suspected_peers);
     NodeNumber to = 0;
-    if (!turn.is_stopping) {
-      if (is_healthy && should_claim(vnode, turn)) to = vnode.self().node;
-    } else {
-      report.awaits_handover |= awaits_handover(vnode, turn);
-      if (roles.home.node == vnode.self().node) to = choose_next_home(vnode, turn, received);
+    if (turn.is_stopping) report.awaits_handover |= awaits_handover(vnode, turn);
+    if (turn.is_stopping || peers.is_full(vnode.self().node)) {
+      if (roles.home.node == vnode.self().node) to = choose_next_home(vnode, turn, peers, received);
+    } else if (is_healthy && should_claim(vnode, turn)) {
+      to = vnode.self().node;
     }
     if (to != 0) report.home_moves.push_back({vnode.id(), roles.partition_version, to});
   });

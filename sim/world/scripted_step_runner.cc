@@ -228,7 +228,7 @@ void ScriptedStepRunner::inject_fault(uint32_t index, const std::vector<uint32_t
       break;
     case StepAction::kFillDisk:
       for (const uint32_t machine : machines)
-        faults.fill_disk(machine, SimDiskImage::SpaceLevel::kBelowReserve, duration_us);
+        faults.fill_disk(machine, SimDiskImage::SpaceLevel::kBelowHalfReserve, duration_us);
       break;
     case StepAction::kSetClock:
       for (const uint32_t machine : machines) faults.set_clock(machine, step.clock_offset_ms);

@@ -125,8 +125,10 @@ bool FailureDetector::update_suspects(const Configuration& current, NodeNumber s
   PeerHealth health;
   health.offline_nodes = own.offline_nodes;
   for (const Member& m : current.members) {
-    if (m.node == self || m.status == MemberStatus::kRemoved) continue;
-    const HealthReport& report = peers_[m.node].health;
+    if (m.status == MemberStatus::kRemoved) continue;
+    const HealthReport& report = m.node == self ? own : peers_[m.node].health;
+    if (report.is_disk_full) health.full_nodes.push_back(m.node);
+    if (m.node == self) continue;
     const bool is_unresponsive = contains(own.unresponsive_nodes, m.node);
     const bool drops_data = report.disk_stalled || report.is_quarantined;
     const bool is_deaf = !is_starting && contains(report.unresponsive_nodes, self);

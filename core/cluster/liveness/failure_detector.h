@@ -29,12 +29,13 @@ struct HealthReport {
   bool is_stopping = false;     // its process is about to exit
   std::vector<NodeNumber> offline_nodes = {};  // see PeerHealth
   uint64_t epoch_in_use = 0;                   // the lowest epoch that any of its shards uses
-  uint64_t lag_ms = 0;    // how far it is behind this node, if it is in another site
-  bool is_known = false;  // false until the first heartbeat
+  uint64_t lag_ms = 0;        // how far it is behind this node, if it is in another site
+  bool is_disk_full = false;  // its free space was recently below the reserve
+  bool is_known = false;      // false until the first heartbeat
 
   bool operator==(const HealthReport&) const = default;
   VORDB_FIELDS(HealthReport, disk_stalled, is_slow, unresponsive_nodes, is_quarantined, is_stopping,
-               offline_nodes, epoch_in_use, lag_ms, is_known)
+               offline_nodes, epoch_in_use, lag_ms, is_disk_full, is_known)
 };
 
 class FailureDetector {

@@ -20,6 +20,8 @@ constexpr uint64_t kSlowDiskDivisor = 4;
 // A slow disk gets little traffic, so a moment without a backlog does not show that it has
 // recovered.
 constexpr uint64_t kSlowDiskPenaltyUs = 30'000'000;
+// Free space can fluctuate around the reserve, and homes must not move with each fluctuation.
+constexpr uint64_t kFullDiskPenaltyUs = 10'000'000;
 // A heartbeat with a longer round trip may have been queued.
 constexpr uint64_t kPromptRoundTripUs = 1'000'000;
 
@@ -69,6 +71,7 @@ void Liveness::receive_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat
              .offline_nodes = {heartbeat.offline().begin(), heartbeat.offline().end()},
              .epoch_in_use = heartbeat.epoch_in_use(),
              .lag_ms = heartbeat.lag_ms(),
+             .is_disk_full = heartbeat.disk_full(),
              .is_known = true});
   if (heartbeat.wants_reply() && !has_no_vnodes(ctx.service())) send_heartbeat(from, ctx);
 }
@@ -107,6 +110,7 @@ pb::Heartbeat Liveness::make_heartbeat(NodeNumber to, const Context& ctx) const 
   heartbeat.set_serving(ctx.clone_detector.is_serving());
   ctx.clock_check.add_clocks(to, &heartbeat, ctx);
   heartbeat.set_disk_stalled(health_.disk_stalled);
+  heartbeat.set_disk_full(health_.is_disk_full);
   heartbeat.set_slow(health_.is_slow || is_waiting_to_serve(ctx.service()));
   heartbeat.mutable_silent()->Assign(health_.unresponsive_nodes.begin(),
                                      health_.unresponsive_nodes.end());
@@ -130,6 +134,8 @@ void Liveness::update_own_health(std::vector<NodeNumber> offline_nodes, Context&
   if (backlog.is_stalled() || backlog.age_us >= timeout_us / kSlowDiskDivisor)
     slow_until_us_ = now_us + kSlowDiskPenaltyUs;
   HealthReport health{backlog.is_stalled(), now_us < slow_until_us_, {}};
+  if (ctx.env.disk.free_space() != FreeSpace::kEnough) full_until_us_ = now_us + kFullDiskPenaltyUs;
+  health.is_disk_full = now_us < full_until_us_;
   health.is_stopping = ctx.node.is_stopping();
   health.offline_nodes = std::move(offline_nodes);
   for (const Member& m : ctx.config().members) {
@@ -146,6 +152,13 @@ void Liveness::update_own_health(std::vector<NodeNumber> offline_nodes, Context&
                          "operation completes; check the data_dir volume"));
   } else if (!health.disk_stalled && health_.disk_stalled) {
     ctx.log(LogLevel::kWarning, "the disk has recovered from its stall");
+  }
+  if (health.is_disk_full != health_.is_disk_full) {
+    ctx.log(LogLevel::kWarning,
+            health.is_disk_full
+                ? "free disk space is below the reserve (see min_free_mb), so this node's replicas "
+                  "reject writes that add data; free up space on the data_dir volume"
+                : "free disk space is above the reserve again");
   }
   health_ = std::move(health);
   schedule_heartbeats_now();

@@ -75,8 +75,9 @@ class Liveness {
   FailureDetector detector_;
   HealthReport health_;
   uint64_t slow_until_us_ = 0;  // this node reports itself as slow until this time
+  uint64_t full_until_us_ = 0;  // and its disk as full
   std::map<NodeNumber, uint64_t> lags_ms_;
-  VORDB_FIELDS(Liveness, detector_, health_, slow_until_us_, lags_ms_)
+  VORDB_FIELDS(Liveness, detector_, health_, slow_until_us_, full_until_us_, lags_ms_)
 };
 
 }  // namespace vordb::cluster

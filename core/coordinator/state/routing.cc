@@ -20,7 +20,7 @@ constexpr int kSuspectedPenalty = 1000;
 int routing_penalty(NodeNumber node, const OwnerSets& sets, OwnerMask candidates, int link_penalty,
                     const Turn& turn) {
   if (!turn.peers.is_available(node)) return kSuspectedPenalty;
-  int penalty = turn.peers.is_slow(node) ? kSlowPenalty : 0;
+  int penalty = turn.peers.is_slow(node) || turn.peers.is_full(node) ? kSlowPenalty : 0;
   for (const NodeNumber other : sets.nodes) {
     if (turn.peers.is_link_broken(node, other) && (sets.bit(other) & candidates) != 0)
       penalty += link_penalty;
@@ -122,6 +122,11 @@ void LocalReplicas::avoid(PlacementId placement, const Turn& turn) {
 
 bool LocalReplicas::should_avoid(PlacementId placement, const Turn& turn) const {
   if (turn.disk_stalled || turn.env.buggify(CoordinatorFaultPoint::kAvoidLocalReplica)) return true;
+  if (turn.peers.is_full(turn.node) &&
+      std::ranges::any_of(turn.configuration.owners(placement, turn.site.id), [&](NodeNumber node) {
+        return turn.peers.is_available(node) && !turn.peers.is_full(node);
+      }))
+    return true;
   if (avoid_until_us_.empty()) return false;
   const auto at = avoid_until_us_.find(placement);
   return at != avoid_until_us_.end() && turn.env.clock.monotonic_us() < at->second;

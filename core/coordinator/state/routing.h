@@ -77,7 +77,8 @@ class LocalReplicas {
  public:
   // Avoids the local vnode for the time in the knob `avoid_local_us`.
   void avoid(PlacementId placement, const Turn& turn);
-  // Whether that time is still running, or the local disk is stalled.
+  // Whether that time is still running, or the local disk is stalled, or it is full and that of
+  // another owner is not.
   bool should_avoid(PlacementId placement, const Turn& turn) const;
   // Whether no vnode is avoided. Ignores a stalled disk, and lags until remove_expired() is called.
   bool are_all_usable() const { return avoid_until_us_.empty(); }
