@@ -491,9 +491,7 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
     // A fenced database waits only if an owner with free space can become the home (H5).
     if (quorum.error->code == ErrorCode::kDiskFull &&
         turn.configuration.fenced_database(quorum.read.bucket) &&
-        std::ranges::all_of(quorum.sets.nodes, [&](NodeNumber node) {
-          return turn.peers.is_full(node) || !turn.peers.is_available(node);
-        }))
+        !any_has_free_space(quorum.sets.nodes, turn))
       return fail(op, *quorum.error);
     if (!quorum.home.record_rejection(quorum.sets, quorum.write->mutator, *quorum.error))
       return wait_for_owner(op);

@@ -42,6 +42,12 @@ OwnerMask suspected_replicas(const OwnerSets& sets, const Turn& turn) {
   return suspected;
 }
 
+bool any_has_free_space(std::span<const NodeNumber> nodes, const Turn& turn) {
+  return std::ranges::any_of(nodes, [&](NodeNumber node) {
+    return turn.peers.is_available(node) && !turn.peers.is_full(node);
+  });
+}
+
 NodeNumber choose_replica(const OwnerSets& sets, OwnerMask candidates, OwnerMask excluded,
                           bool self_last, const Turn& turn) {
   const OwnerMask remaining = candidates & sets.members & ~excluded;
@@ -123,9 +129,7 @@ void LocalReplicas::avoid(PlacementId placement, const Turn& turn) {
 bool LocalReplicas::should_avoid(PlacementId placement, const Turn& turn) const {
   if (turn.disk_stalled || turn.env.buggify(CoordinatorFaultPoint::kAvoidLocalReplica)) return true;
   if (turn.peers.is_full(turn.node) &&
-      std::ranges::any_of(turn.configuration.owners(placement, turn.site.id), [&](NodeNumber node) {
-        return turn.peers.is_available(node) && !turn.peers.is_full(node);
-      }))
+      any_has_free_space(turn.configuration.owners(placement, turn.site.id), turn))
     return true;
   if (avoid_until_us_.empty()) return false;
   const auto at = avoid_until_us_.find(placement);

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <span>
 #include <string_view>
 
 #include "core/cluster/config/quorum.h"
@@ -54,6 +55,9 @@ inline bool is_local_quorum(PlacementId placement, const Turn& turn) {
 
 // Returns the owners that the failure detector suspects: they are not expected to respond.
 OwnerMask suspected_replicas(const OwnerSets& sets, const Turn& turn);
+
+// Whether one of the nodes is available, and its disk is not full.
+bool any_has_free_space(std::span<const NodeNumber> nodes, const Turn& turn);
 
 // Returns the best replica that is in `candidates` and not in `excluded`, or 0 if there is none.
 // The order of preference is this node, healthy nodes, partly connected nodes, slow nodes, and
