@@ -30,10 +30,11 @@ ClientError timeout_error(bool never_proposed) {
 }
 
 ClientError leave_timeout_error() {
-  return {ErrorCode::kUnavailable, Outcome::kUnknown,
-          "timed out waiting for a majority of the members",
-          "start the other members, and keep the leaving node running until they no longer list "
-          "it: it may have the only copy of its removal"};
+  ClientError error = timeout_error(/*never_proposed=*/false);
+  error.hint =
+      "start the other members, and keep the leaving node running until they no longer list it: "
+      "it may have the only copy of its removal";
+  return error;
 }
 
 }  // namespace vordb::cluster
