@@ -100,10 +100,12 @@ std::optional<ReadRequest> SnapshotSender::next_read(const SnapshotSession& sess
     return clock;
   }
   if (session.begin.table == Table::kEntries) {
-    const CausalDelta::Bounds bounds{vnode.id, session.disk_snapshot, turn.options.max_reply_bytes,
-                                     BodyLimits::of(turn.env.knobs.vnode),
-                                     crdt::VnodeClock(vnode.log.trimmed_through())};
-    if (!task.page) task.page = SnapshotPage(bounds, part_limits(task), session.begin);
+    if (!task.page) {
+      const CausalDelta::Bounds bounds{
+          vnode.id, session.disk_snapshot, turn.options.max_reply_bytes,
+          BodyLimits::of(turn.env.knobs.vnode), crdt::VnodeClock(vnode.log.trimmed_through())};
+      task.page = SnapshotPage(bounds, part_limits(task), session.begin);
+    }
     return task.page->next_read(column_family(), turn.configuration);
   }
   ReadRequest rows = table_read(session.begin.table);
