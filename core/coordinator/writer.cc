@@ -173,7 +173,8 @@ void Writer::start(AdmittedRequest&& request, const Bucket& bucket) {
   // Whether this node may be the mutator, which is one condition for the direct path.
   const bool is_local =
       needs_home(request)
-          ? turn.configuration.home(mutation.placement, turn.site.id).node == turn.node
+          ? turn.configuration.home(mutation.placement, turn.site.id).node == turn.node &&
+                (sole || !turn.peers.is_full(turn.node))
           : any_owner && !should_avoid_local(mutation.placement);
   // The read quorum that precedes the mutation, obtained here or by the mutator. 0: none.
   const uint8_t r = read_first ? bucket.config.read_quorum : mutation.quorums.read;

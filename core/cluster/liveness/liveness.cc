@@ -21,7 +21,7 @@ constexpr uint64_t kSlowDiskDivisor = 4;
 // recovered.
 constexpr uint64_t kSlowDiskPenaltyUs = 30'000'000;
 // Free space can fluctuate around the reserve, and homes must not move with each fluctuation.
-constexpr uint64_t kFullDiskPenaltyUs = 10'000'000;
+constexpr uint64_t kFullDiskPenaltyUs = 5'000'000;
 // A heartbeat with a longer round trip may have been queued.
 constexpr uint64_t kPromptRoundTripUs = 1'000'000;
 

@@ -11,11 +11,13 @@ namespace vordb::coordinator {
 namespace {
 
 // The penalties of an owner; the lowest total wins. A stale owner has reported that it lacks
-// writes. A stopping one is shutting down, but keeps its rank if it is still the home.
+// writes. A stopping one is shutting down, but keeps its rank if it is still the home. A full one
+// could serve reads, but they would miss the writes that it has referred to another owner.
 constexpr int kNotHomePenalty = 1;
 constexpr int kStoppingPenalty = 2;
-constexpr int kStaleOwnerPenalty = 4;
-constexpr int kSuspectedOwnerPenalty = 8;
+constexpr int kFullOwnerPenalty = 4;
+constexpr int kStaleOwnerPenalty = 8;
+constexpr int kSuspectedOwnerPenalty = 16;
 
 }  // namespace
 
@@ -39,6 +41,7 @@ NodeNumber HomeRoute::choose(const OwnerSets& sets, PlacementId placement, Bucke
     int penalty = 0;
     if (node != home)
       penalty = turn.configuration.is_stopping(node) ? kStoppingPenalty : kNotHomePenalty;
+    if (turn.peers.is_full(node)) penalty += kFullOwnerPenalty;
     if ((bit & stale_) != 0) penalty += kStaleOwnerPenalty;
     if (turn.peers.is_suspected(node)) penalty += kSuspectedOwnerPenalty;
     if (penalty >= lowest) continue;  // ties go by ring order, which all coordinators share
