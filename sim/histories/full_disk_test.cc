@@ -105,12 +105,15 @@ TEST_CASE_FIXTURE(CutSites, "D26: two full disks recover once their values have 
 TEST_CASE_FIXTURE(CutSites, "D26: replication leaves disk space for deletions") {
   set_link(false);
   for (int i = 0; i < 30; ++i) REQUIRE(write(0, i, 3600));
+  REQUIRE(redis(0, "INCR counter") == ":1\r\n");
   const size_t before = used_bytes(1);
   disk(1).space = FreeSpace::kVeryLow;
   set_link(true);
   run_for(10'000);
   CHECK(used_bytes(1) < before + kValueBytes);
   CHECK(redis(1, "DEL 0-1") == ":0\r\n");
+  CHECK(redis(1, "EXISTS counter") == ":0\r\n");
+  CHECK(redis(0, "DEL counter") == ":1\r\n");
   for (int i = 0; i < 30; ++i) {
     const std::string key = "0-" + std::to_string(i);
     redis(0, "DEL " + key);

@@ -7,6 +7,7 @@
 #include "absl/container/inlined_vector.h"
 #include "core/base/assert.h"
 #include "core/base/sort_unique.h"
+#include "core/crdt/counter.h"
 #include "core/crdt/merge.h"
 #include "core/env/marks.h"
 #include "core/storage/codec.h"
@@ -28,9 +29,10 @@ constexpr uint64_t kEntryOverheadBytes = 256;
 
 bool holds_data(crdt::EntryKind kind, const Entry& entry) {
   const bool is_member = crdt::keeps_all_dots(kind) && kind != crdt::EntryKind::kMeta;
-  return std::ranges::any_of(entry.live, [&](const crdt::LiveDot& live) {
-    return is_member || !live.payload.value.empty();
-  });
+  return crdt::is_counter_present(entry) ||
+         std::ranges::any_of(entry.live, [&](const crdt::LiveDot& live) {
+           return is_member || !live.payload.value.empty();
+         });
 }
 
 }  // namespace
