@@ -15,6 +15,11 @@ namespace vordb::coordinator {
 
 namespace {
 
+const char* timeout_hint(const Turn& turn) {
+  return turn.peers.full_nodes.empty() ? "retry"
+                                       : "a disk is full; run `vordb-cli check`, and retry";
+}
+
 // Whether a retry counts against the retry budget, which keeps retries from amplifying an overload.
 // Retries in these stages resend a mutation or push entries, which loads the owners. Those in the
 // other stages only repeat a read or choose an owner again, and are not limited.
@@ -113,7 +118,7 @@ void Retrier::expire(OpId op) {
   if (pending.listing) {
     return KeyLister(*this).end_listing(
         op, ClientReply::from_error({ErrorCode::kUnavailable, Outcome::kRejected,
-                                     "timed out waiting for replicas", "retry"}));
+                                     "timed out waiting for replicas", timeout_hint(turn)}));
   }
   const QuorumState* quorum = pending.quorum ? &*pending.quorum : nullptr;
   // A mutation without a QuorumState went straight to the local vnode or the membership actor.
@@ -138,7 +143,7 @@ void Retrier::expire(OpId op) {
                                   ? "the connection to the key's replica was lost"
                                   : "timed out waiting for replicas";
   fail(op, ClientError{ErrorCode::kUnavailable, unknown ? Outcome::kUnknown : Outcome::kRejected,
-                       message, "retry"});
+                       message, timeout_hint(turn)});
 }
 
 void Retrier::retry(OpId op) {

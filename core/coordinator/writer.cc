@@ -116,6 +116,25 @@ uint8_t delegate_quorums(const Bucket& bucket, uint8_t w, KeyMutation& mutation,
   return 1;
 }
 
+// Returns an error if `w` owners are available, but too many of them have a full disk. The write
+// would time out, and in a strict bucket its key would stay unreadable until the owners accept it.
+std::optional<ClientError> check_free_space(const KeyMutation& mutation, const Bucket& bucket,
+                                            uint8_t w, const Turn& turn) {
+  if (w == 1 || turn.peers.full_nodes.empty()) return std::nullopt;
+  int available = 0, full = 0;
+  for (const NodeNumber owner : turn.configuration.owners(mutation.placement, turn.site.id)) {
+    if (!turn.peers.is_available(owner)) continue;
+    ++available;
+    full += int{turn.peers.is_full(owner)};
+  }
+  if (available < w || available - full >= w ||
+      !types::data_type(bucket).traits(mutation, bucket).adds_data)
+    return std::nullopt;
+  return rejected(ErrorCode::kDiskFull,
+                  "too few replicas have free disk space for the write quorum",
+                  "free up disk space on the nodes that `vordb-cli check` names");
+}
+
 }  // namespace
 
 uint64_t payload_bytes(const KeyMutation& mutation) {
@@ -153,9 +172,10 @@ void Writer::start(AdmittedRequest&& request, const Bucket& bucket) {
     mutation.request_token = scoped_request_token(request, bucket.id);
   if (can_expire(bucket)) mutation.now_ms = shared.hlc.tick(turn.env.clock.now()).ms();
 
-  const uint8_t w =
-      delegate_quorums(bucket, uint8_t(request.w == 0 ? bucket.config.write_quorum : request.w),
-                       mutation, pending, turn);
+  const auto requested_w = uint8_t(request.w == 0 ? bucket.config.write_quorum : request.w);
+  if (std::optional<ClientError> error = check_free_space(mutation, bucket, requested_w, turn))
+    return reject(request, *std::move(error));
+  const uint8_t w = delegate_quorums(bucket, requested_w, mutation, pending, turn);
   const bool sole = w == 1 && is_sole_owner(mutation.placement, turn);
   const bool is_dependent =
       !type.layout().runs_programs && type.traits(mutation, bucket).depends_on_state;
@@ -489,10 +509,8 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
   // Redis: if the rejection reveals that the owner has failed or is stale, choose another now.
   // Otherwise retry at the next tick.
   if (quorum.home.is_required()) {
-    // A fenced database waits only if an owner with free space can become the home (H5).
-    if (quorum.error->code == ErrorCode::kDiskFull &&
-        turn.configuration.fenced_database(quorum.read.bucket) &&
-        !any_has_free_space(quorum.sets.nodes, turn))
+    // Only an owner that reports free space can take over, because reads must go there too (H5).
+    if (quorum.error->code == ErrorCode::kDiskFull && !any_has_free_space(quorum.sets.nodes, turn))
       return fail(op, *quorum.error);
     if (!quorum.home.record_rejection(quorum.sets, quorum.write->mutator, *quorum.error))
       return wait_for_owner(op);

@@ -25,6 +25,7 @@ constexpr uint64_t kStartingUs = 2'000'000;     // a starting node may report "n
 constexpr uint64_t kStartingHeartbeats = 30;    // extra heartbeats in a cluster, for silent peers
 constexpr uint64_t kStallLagUs = 1'000'000;     // timeouts may be reported this long after a stall
 constexpr uint64_t kSpaceLagUs = 1'000'000;     // a node may detect freed space this late
+constexpr uint64_t kFullReportUs = 5'000'000;   // and reports a full disk for this much longer (H5)
 constexpr uint64_t kClockMemoryHeartbeats = 8;  // peers remember a wrong clock this long
 constexpr size_t kLargeValueBytes = 256;
 // Besides three sweeps, a node may need this long to notice that a peer is away.
@@ -501,8 +502,10 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
                        : kStartingUs + kStartingHeartbeats * scenario_.node.heartbeat_us();
   causes.node_starting =
       machines_[node].last_boot_us + starting_us >= since_us || machines_[node].has_handed_over;
-  causes.disk_full = faults_->was_low_on_space_since(earlier_by(since_us, kSpaceLagUs)) ||
-                     last_filled_us() >= affected_us;
+  const uint64_t report_us = is_single_node() ? 0 : kFullReportUs;
+  causes.disk_full =
+      faults_->was_low_on_space_since(earlier_by(since_us, kSpaceLagUs + report_us)) ||
+      last_filled_us() >= earlier_by(affected_us, report_us);
   // A missing record can make a node treat its whole partition as corrupt.
   causes.corruption = faults_->was_corrupt_since(since_us) ||
                       std::ranges::any_of(machines_, [](const Machine& machine) {
