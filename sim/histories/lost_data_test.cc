@@ -125,6 +125,39 @@ TEST_CASE("D8: a bucket with one replica serves all keys during and after a join
   CHECK(total(c, &ShardStats::unready_vnodes) == 0);
 }
 
+// An incomplete owner resends only its own writes (D16), so it needs a snapshot to send these.
+TEST_CASE("C22: an incomplete former owner hands off the writes of another node") {
+  Sites c("aaaa");
+  c.create_bucket({"wide", BucketType::kLww, 0, 4, 3, 1});  // a cutover needs only two owners
+  c.write_keys(1, "wide");
+  c.run_for(5'000);
+  c.link_filter = [](size_t, size_t to, const pb::PeerMessage& m) {
+    return to == 4 && carries_data(m);
+  };
+  c.add('a');
+  c.run_for(40'000);
+  // Node 4 gets no snapshot yet, and only node 4 gets the new writes of node 0.
+  bool allows_snapshots = false;
+  c.link_filter = [&](size_t from, size_t to, const pb::PeerMessage& m) {
+    return to == 4 ? carries_data(m) && !m.has_delta() && !allows_snapshots
+                   : from == 0 && carries_data(m);
+  };
+  for (int key = 0; key < kKeys; ++key) {
+    ClientRequest put = make_request(Operation::kPut, absl::StrCat("new", key), "wide");
+    put.w = 1;
+    REQUIRE(c.succeeds(0, put));
+  }
+  c.run_for(1'000);
+  const MemoryDisk::Records received = entries_of(c, 4, "new");
+  REQUIRE(received.size() > entries_of(c, 1, "new").size());
+  c.change_cluster(4, {.kind = Kind::kLeave, .request = 1});
+  c.run_for(40'000);
+  allows_snapshots = true;
+  c.run_for(40'000);
+  const MemoryDisk::Records stored = entries_of(c, 1, "new");
+  for (const auto& [key, value] : received) CHECK(stored.contains(key));
+}
+
 TEST_CASE("H11: a fenced database with one replica serves all keys after the loss of a node") {
   Sites c("aaa");
   c.create_bucket({"redis-0", BucketType::kRedis, 0, 1, 1, 1});
