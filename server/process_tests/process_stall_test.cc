@@ -20,10 +20,10 @@ void await_stall(NodeProcess& node) {
   }));
 }
 
-double pending_bytes(NodeProcess& node) {
-  const std::string name = "\nvordb_disk_pending_bytes ";
+double read_gauge(NodeProcess& node, const std::string& name) {
+  const std::string prefix = "\n" + name + " ";
   const std::string metrics = node.http("GET", "/metrics").body;
-  return std::stod(metrics.substr(metrics.find(name) + name.size()));
+  return std::stod(metrics.substr(metrics.find(prefix) + prefix.size()));
 }
 
 TEST_CASE("stalled disk: four of five nodes keep serving, and the fifth recovers" *
@@ -39,7 +39,10 @@ TEST_CASE("stalled disk: four of five nodes keep serving, and the fifth recovers
 
   disk.faults().stall_syncs = true;
   await_stall(stalled);
-  const double pending_before = pending_bytes(stalled);
+  // /readyz shows the state of shard 0. The other shards accept writes until their own next tick.
+  REQUIRE(
+      poll_until(30'000, [&] { return read_gauge(stalled, "vordb_disk_pending_seconds") >= 6; }));
+  const double pending_before = read_gauge(stalled, "vordb_disk_pending_bytes");
   for (size_t key = 0; key < kKeys; ++key) {
     const size_t healthy[] = {1, 2, 4, 5};
     const io::HttpClientResponse put =
@@ -48,7 +51,7 @@ TEST_CASE("stalled disk: four of five nodes keep serving, and the fifth recovers
                   fmt::format(R"({{"value":"{}"}})", value));
     REQUIRE_MESSAGE(put.status == 200, put.body);
   }
-  CHECK(pending_bytes(stalled) < pending_before + double(5 * value.size()));
+  CHECK(read_gauge(stalled, "vordb_disk_pending_bytes") < pending_before + double(value.size()));
 
   const auto serves_all_keys = [&] {
     for (size_t key = 0; key < kKeys; ++key) {
