@@ -100,6 +100,13 @@ std::optional<bool> BinaryClients::has_valid_login(const Connection& connection,
   });
 }
 
+bool BinaryClients::is_user_deleted(const Connection& connection, const Frame& frame) {
+  // A user's ID is the epoch of its creation.
+  return connection.user != kAdminUser && connection.user != kNoUser &&
+         connection.user <= frame.configuration->epoch &&
+         std::ranges::count(frame.configuration->users, connection.user, &User::id) == 0;
+}
+
 void BinaryClients::on_submit(Connection& connection, const ClientRequest& request) {
   const uint32_t position = parse_client_id(request.client).sequence - connection.answered_frames;
   if (position >= connection.frames.size())
@@ -112,12 +119,13 @@ void BinaryClients::on_submit(Connection& connection, const ClientRequest& reque
   const std::optional<bool> is_valid = has_valid_login(connection, frame);
   if (!is_valid) return;
   const User* const user = frame.configuration->user(request.user);
-  findings_.record_check(Property::kNoUnauthorizedAccess, true);
+  const Property property = is_user_deleted(connection, frame) ? Property::kDeletedUserRejected
+                                                               : Property::kNoUnauthorizedAccess;
+  findings_.record_check(property, true);
   if (*is_valid && user && user->name == connection.credentials->user) return;
   findings_.record_violation(
-      Property::kNoUnauthorizedAccess,
-      absl::StrCat("a request of client ", connection.client, " runs as user ", request.user,
-                   ", whose secret the client does not have"));
+      property, absl::StrCat("a request of client ", connection.client, " runs as user ",
+                             request.user, ", for which the client has no valid secret"));
 }
 
 void BinaryClients::on_reply(Connection& connection, ClientId id, const ClientReply& reply) {
@@ -179,8 +187,11 @@ void BinaryClients::finish_frame(Connection& connection, std::string_view respon
           Property::kNoFalseDenials,
           absl::StrCat("the valid secret of ", connection.credentials->user, " was rejected"));
   }
-  if (frame.request_id != kLoginRequestId && !frame.is_answered)
-    host_.on_response(connection.client, response, has_exited);
+  if (frame.request_id == kLoginRequestId) return;
+  // Nearly all requests of deleted users end here, and never reach the shard's AccessOracle.
+  if (is_unauthenticated && !frame.is_submitted && is_user_deleted(connection, frame))
+    findings_.record_check(Property::kDeletedUserRejected, true);
+  if (!frame.is_answered) host_.on_response(connection.client, response, has_exited);
 }
 
 // A node closes a connection when it stops, when the secret has been revoked, or to free its slot
