@@ -178,6 +178,7 @@ TEST_CASE("a corrupt message that still parses is rejected or yields a well-form
     RC_ASSERT(decode_entry("k", encode_entry("k", entry), &decoded).ok());
     RC_ASSERT(decoded == entry);
   });
+  if (!has_large_sample()) return;
   CHECK(parsed_count > uint64_t(property_cases()) / 10);
   CHECK(rejected > 0);
 }

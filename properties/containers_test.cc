@@ -241,6 +241,7 @@ TEST_CASE("the key cache returns a key's current state or misses, and stays with
     }
     for (const auto& [state, expected] : returned) RC_ASSERT(same(*state, expected));
   });
+  if (!has_large_sample()) return;
   CHECK(hits > uint64_t(property_cases()) / 10);
 }
 

@@ -125,6 +125,7 @@ TEST_CASE("the generator produces live, unstripped, emptied and reset states") {
       reset += state.entry.baseline.counter_epoch != 0;
     });
   }
+  if (!has_large_sample()) return;
   const int threshold = property_cases() / 10;
   CHECK(live > threshold);
   CHECK(unstripped_contexts > threshold);

@@ -27,6 +27,10 @@ inline int property_cases() {
   return int(sim::number_from_environment("VORDB_PROPERTY_CASES", 1000, 1, 100'000'000));
 }
 
+// Whether a test may require that some share of its inputs was of an interesting kind. A smaller
+// sample can lack them by chance.
+inline bool has_large_sample() { return property_cases() >= 1000; }
+
 inline uint64_t property_seed() {
   static const uint64_t seed = std::getenv("VORDB_PROPERTY_SEED")
                                    ? sim::number_from_environment("VORDB_PROPERTY_SEED", 0)

@@ -269,6 +269,7 @@ void check_model(EntryKind kind, const std::string& name) {
     operations += cluster.operations();
     unstripped_contexts += cluster.unstripped_contexts();
   });
+  if (!has_large_sample()) return;
   CHECK(operations > uint64_t(property_cases()));
   CHECK(unstripped_contexts > uint64_t(property_cases()) / 10);  // some deltas were reordered
 }
