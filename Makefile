@@ -133,6 +133,9 @@ swarm: deps ## Simulate drawn scenarios for SECONDS_TO_RUN, with results in buil
 
 .PHONY: properties
 properties: deps ## Run the property tests with CASES inputs each, with results in build/results
+	@[[ "$(CASES)" =~ ^[1-9][0-9]*$$ ]] || { echo "CASES must be a positive integer, not '$(CASES)'" >&2; exit 2; }
+	@[[ "$(SHARD)" =~ ^([1-9][0-9]*)/([1-9][0-9]*)$$ ]] && ((BASH_REMATCH[1] <= BASH_REMATCH[2])) || \
+	  { echo "SHARD must be i/n with i from 1 to n, such as 2/4, not '$(SHARD)'" >&2; exit 2; }
 	$(call build_preset,release,properties_test)
 	mkdir -p build/results
 	VORDB_PROPERTY_CASES=$(CASES) VORDB_PROPERTY_SEED=$$(($(FIRST_SEED) + $(firstword $(subst /, ,$(SHARD))))) \
