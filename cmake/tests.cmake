@@ -66,7 +66,9 @@ function(vordb_system_test name)
     COMMAND "${VORDB_PYTHON}" -B "${CMAKE_SOURCE_DIR}/server/system_tests/${name}.py")
   set(environment "BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}" "SANITIZE=${VORDB_SANITIZE}"
     "TSAN_OPTIONS=${VORDB_TSAN_OPTIONS}")
-  set_tests_properties("server: ${name}" PROPERTIES LABELS server ENVIRONMENT "${environment}")
+  # unittest also exits with 0 if it has skipped every case.
+  set_tests_properties("server: ${name}" PROPERTIES LABELS server ENVIRONMENT "${environment}"
+    SKIP_REGULAR_EXPRESSION "^s+\n-+\nRan [^\n]*\n\nOK")
 endfunction()
 
 # Checks that the tests, laws and models in the headers of the mutants exist, so that a rename is
