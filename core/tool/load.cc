@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 
+#include "core/api/redis_database.h"
 #include "core/tool/command_error.h"
 #include "core/tool/dump_file.h"
 #include "core/tool/load_target.h"
@@ -22,9 +23,6 @@ namespace {
 // More unverified counters than this are verified before the load continues.
 constexpr size_t kMaxUnverifiedCounters = 10'000;
 constexpr uint64_t kStateIntervalMs = 1000;
-constexpr const char* kConflictRemedy =
-    "--replace deletes existing data, --bucket with --into loads under another name, and "
-    "--quorums W,R,N changes the quorums of new buckets.";
 
 // Counts keys. The records of a large set are consecutive.
 class KeyCounter {
@@ -87,8 +85,22 @@ class Loader {
            std::find(selected.begin(), selected.end(), bucket) != selected.end();
   }
 
+  const char* conflict_remedy() const {
+    if (arguments_.resume) return "Repeat the options of the interrupted load, such as --replace.";
+    return "--replace deletes existing data, --bucket with --into loads under another name, and "
+           "--quorums W,R,N changes the quorums of new buckets.";
+  }
+
   pb::BucketConfig target_config(pb::BucketConfig bucket) const {
-    if (!arguments_.into.empty()) bucket.set_name(arguments_.into);
+    if (!arguments_.into.empty() && is_selected(bucket.name())) {
+      // A bucket of another type would make every command in that database fail.
+      if (const int number = redis::database_number(arguments_.into);
+          number >= 0 && !is_redis(bucket))
+        fail_usage(fmt::format("{} is Redis database {}, but the bucket {} has the type {}",
+                               arguments_.into, number, bucket.name(), to_string(type_of(bucket))),
+                   "Pass another name to --into.");
+      bucket.set_name(arguments_.into);
+    }
     if (arguments_.quorums.empty()) return bucket;
     bucket.set_write_quorum(arguments_.quorums[0]);
     bucket.set_read_quorum(arguments_.quorums[1]);
@@ -130,7 +142,7 @@ class Loader {
       unprepared.push_back({config, is_known ? summary_->records.at(name) : RecordTotals{}});
       checked_.insert(config.name());
     }
-    target_.check_buckets(unprepared, kConflictRemedy);
+    target_.check_buckets(unprepared, conflict_remedy());
     if (arguments_.users && !reader_.header().includes_users())
       fail_usage("the dump does not include users",
                  "Omit --users, or use a dump that was made with --users.");
@@ -144,7 +156,7 @@ class Loader {
   void prepare_bucket(const pb::BucketConfig& source) {
     const pb::BucketConfig config = target_config(source);
     if (prepared_.contains(config.name())) return;
-    if (!checked_.contains(config.name())) target_.check_buckets({{config, {}}}, kConflictRemedy);
+    if (!checked_.contains(config.name())) target_.check_buckets({{config, {}}}, conflict_remedy());
     if (prepared_.empty()) save_state();  // fails early if the file cannot be written
     const uint64_t id = target_.prepare_bucket(config);
     if (prepared_.empty()) state_.set_cluster_token(client_.cluster_token(config));
@@ -287,7 +299,7 @@ class Loader {
     const std::vector<std::string> warnings = dump_warnings(reader_.trailer());
     for (const std::string& warning : warnings) env_.warn(warning);
     if (!arguments_.users && !reader_.header().users().empty())
-      env_.inform("the users in the dump were skipped; --users loads them");
+      env_.inform("the users in the dump were skipped, because --users was not given");
     // Only a pipe gets this far with an incomplete dump that the user has not accepted.
     return {warnings.empty() || arguments_.allow_incomplete, prepared_.size(), keys_.count(),
             arguments_.users ? reader_.header().users_size() : 0, expired_records_};

@@ -62,6 +62,18 @@ std::string describe_settings(const pb::BucketConfig& bucket) {
       bucket.replication_n(), bucket.write_quorum(), bucket.read_quorum());
 }
 
+std::string describe_retained_settings(const pb::BucketConfig& retained,
+                                       const pb::BucketConfig& wanted) {
+  std::string text =
+      fmt::format("the bucket {} keeps its settings ({}) instead of ({})", retained.name(),
+                  describe_settings(retained), describe_settings(wanted));
+  if (retained.write_quorum() != wanted.write_quorum() ||
+      retained.read_quorum() != wanted.read_quorum())
+    text += fmt::format("; to change its quorums, run `vordb-cli bucket update {} --w {} --r {}`",
+                        retained.name(), wanted.write_quorum(), wanted.read_quorum());
+  return text;
+}
+
 // An unset replication_n selects the node's default, which is not known here.
 int64_t replica_count(const pb::BucketConfig& bucket, int64_t members) {
   return bucket.replication_n() == 0 ? members : std::min(bucket.replication_n(), members);
@@ -344,8 +356,7 @@ uint64_t LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
     pb::BucketConfig wanted = *retained;
     wanted.MergeFrom(bucket);
     if (!MessageDifferencer::Equals(*retained, wanted))
-      env_.warn(fmt::format("the bucket {} keeps its settings ({}) instead of ({})", bucket.name(),
-                            describe_settings(*retained), describe_settings(wanted)));
+      env_.warn(describe_retained_settings(*retained, wanted));
   }
   if (options_.replace && existing_.contains(bucket.name()))
     deletions_.push_back("the bucket " + bucket.name());

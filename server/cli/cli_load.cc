@@ -56,6 +56,7 @@ int print_load_summary(Cli& cli, CliToolEnv& env, const LoadResult& result) {
                            result.expired_records == 0 ? ""
                                                        : fmt::format("; skipped {} expired records",
                                                                      result.expired_records)));
+    if (result.users != 0) env.inform(fmt::format("loaded {} users", result.users));
   }
   return result.is_complete ? kCliOk : kCliIncomplete;
 }

@@ -139,6 +139,8 @@ TEST_CASE("dump: all types, expiration times and settings survive a move to a sm
   succeed(target.node(), target.load(dump) + " --bucket carts --into old-carts");
   CHECK(succeed(target.node(), "members cart --bucket old-carts") == "\na\n");
   succeed(target.node(), "bucket delete old-carts --yes");
+  check_failure(run(target.node(), target.load(dump) + " --bucket carts --into redis-8"), 2,
+                "Redis database 8");
   const ProgramResult replaced =
       run(target.node(), target.load(dump) + " --quorums 1,1,2 --replace --yes");
   REQUIRE_MESSAGE(replaced.exit_status == 0, replaced.err);
@@ -165,6 +167,11 @@ TEST_CASE("dump: a corrupt file causes no write, and a truncated pipe can be res
   Fixture other(1);
   succeed(other.node(), "bucket create counters --type pn_counter");
   CHECK(has_substring(run(other.node(), f.load(complete) + " --resume").err, "another cluster"));
+  succeed(f.node(), "put k v");
+  const std::string two_buckets =
+      f.write("two", succeed(f.node(), "dump counters __default_lww__"));
+  check_failure(run(f.node(), f.load(two_buckets) + " --resume"), 3, "options of the interrupted");
+  succeed(f.node(), "delete k");
   succeed(f.node(), f.load(complete) + " --resume");
   CHECK(contents_of(f.node()) == records_of(lines));
 
@@ -204,6 +211,19 @@ TEST_CASE("dump: an earlier file is replaced only with consent, and never from a
   CHECK(fs::status(file).permissions() == (fs::perms::owner_read | fs::perms::owner_write));
   succeed(f.node(), dump + " --yes");
   CHECK(succeed(f.node(), "load --check " + file) == "ok: 1 keys in 3 buckets, 0 users\n");
+}
+
+TEST_CASE("dump: a load prints the command that restores the quorums of a default bucket") {
+  Fixture f(2);
+  succeed(f.node(), "bucket update __default_lww__ --w 2");
+  succeed(f.node(), "dump -o " + f.path("dump"));
+  succeed(f.node(), "bucket update __default_lww__ --w 1");
+  const std::string warning = run(f.node(), f.load(f.path("dump"))).err;
+  const std::string prefix = "`vordb-cli ";
+  REQUIRE_MESSAGE(has_substring(warning, prefix), warning);
+  const size_t begin = warning.find(prefix) + prefix.size();
+  succeed(f.node(), warning.substr(begin, warning.find('`', begin) - begin));
+  CHECK(json::parse(f.node().http("GET", "/buckets/__default_lww__").body)["write_quorum"] == 2);
 }
 
 TEST_CASE("dump: a bucket that is recreated meanwhile makes a dump or a load incomplete") {
@@ -380,7 +400,7 @@ TEST_CASE("dump: users are restored with their grants and both secrets") {
     CHECK(succeed(source, admin + "get k --bucket b") == "live\n");
   }
 
-  succeed(target, load + " --replace --yes");
+  CHECK(has_substring(run(target, load + " --replace --yes").err, "loaded 1 users"));
   for (const char* secret : {"old", "new"})
     CHECK(contents_of(target, " --user app --secret-file " + file(secret)).size() == 1);
 }
