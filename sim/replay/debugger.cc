@@ -192,7 +192,9 @@ absl::Status Debugger::set_dropped(uint64_t id, bool is_dropped) {
   });
   if (!found)
     return absl::NotFoundError(absl::StrCat(
-        "no peer message with id ", id, " is in flight; use `pending` to list the pending events"));
+        "no peer_message with id ", id,
+        " is pending; a message is pending only from the arrival of its segment until its "
+        "delivery, so use `find peer_message`, `back` and `pending` to get its id"));
   if (is_dropped) {
     dropped_ids_.insert(id);
   } else {
