@@ -33,6 +33,12 @@ uint32_t permissions_on(const User& user, const std::string& bucket) {
 
 }  // namespace
 
+bool is_deleted_user(const Configuration& configuration, UserId id) {
+  // A user's ID is the epoch of its creation.
+  return id != kAdminUser && id != kNoUser && id <= configuration.epoch &&
+         !user_in(configuration, id);
+}
+
 AccessOracle::AccessOracle(const ClientRequest& request,
                            std::shared_ptr<const Configuration> initial_configuration)
     : user_(request.user),
@@ -80,7 +86,7 @@ void AccessOracle::on_response(const ClientReply& reply, Findings& findings) con
   const bool ever = std::any_of(configurations_.begin(), configurations_.end(), allowed);
   const bool always = std::all_of(configurations_.begin(), configurations_.end(), allowed);
   const Configuration& first = *configurations_.front();
-  const bool deleted = user_ != kNoUser && user_ <= first.epoch && !user_in(first, user_);
+  const bool deleted = is_deleted_user(first, user_);
   const bool rejected = reply.kind == ClientReply::Kind::kError &&
                         reply.error.code == ErrorCode::kForbidden &&
                         reply.error.outcome == Outcome::kRejected;

@@ -14,6 +14,9 @@
 
 namespace vordb::sim {
 
+// Whether `configuration` includes both the creation and the deletion of the user.
+bool is_deleted_user(const Configuration& configuration, UserId id);
+
 // One instance checks one request.
 class AccessOracle {
  public:

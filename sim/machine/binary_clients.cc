@@ -7,6 +7,7 @@
 #include "core/base/big_endian.h"
 #include "core/node/access/secret_hash.h"
 #include "proto/client.pb.h"
+#include "sim/checkers/access_oracle.h"
 
 namespace vordb::sim {
 namespace {
@@ -100,13 +101,6 @@ std::optional<bool> BinaryClients::has_valid_login(const Connection& connection,
   });
 }
 
-bool BinaryClients::is_user_deleted(const Connection& connection, const Frame& frame) {
-  // A user's ID is the epoch of its creation.
-  return connection.user != kAdminUser && connection.user != kNoUser &&
-         connection.user <= frame.configuration->epoch &&
-         std::ranges::count(frame.configuration->users, connection.user, &User::id) == 0;
-}
-
 void BinaryClients::on_submit(Connection& connection, const ClientRequest& request) {
   const uint32_t position = parse_client_id(request.client).sequence - connection.answered_frames;
   if (position >= connection.frames.size())
@@ -119,8 +113,9 @@ void BinaryClients::on_submit(Connection& connection, const ClientRequest& reque
   const std::optional<bool> is_valid = has_valid_login(connection, frame);
   if (!is_valid) return;
   const User* const user = frame.configuration->user(request.user);
-  const Property property = is_user_deleted(connection, frame) ? Property::kDeletedUserRejected
-                                                               : Property::kNoUnauthorizedAccess;
+  const Property property = is_deleted_user(*frame.configuration, connection.user)
+                                ? Property::kDeletedUserRejected
+                                : Property::kNoUnauthorizedAccess;
   findings_.record_check(property, true);
   if (*is_valid && user && user->name == connection.credentials->user) return;
   findings_.record_violation(
@@ -189,7 +184,8 @@ void BinaryClients::finish_frame(Connection& connection, std::string_view respon
   }
   if (frame.request_id == kLoginRequestId) return;
   // Nearly all requests of deleted users end here, and never reach the shard's AccessOracle.
-  if (is_unauthenticated && !frame.is_submitted && is_user_deleted(connection, frame))
+  if (is_unauthenticated && !frame.is_submitted &&
+      is_deleted_user(*frame.configuration, connection.user))
     findings_.record_check(Property::kDeletedUserRejected, true);
   if (!frame.is_answered) host_.on_response(connection.client, response, has_exited);
 }

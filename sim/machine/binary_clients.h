@@ -92,8 +92,6 @@ class BinaryClients {
   void send_frame(Connection& connection, uint32_t request_id, const std::string& bytes);
   // Nullopt if the users may have changed since the frame was sent.
   std::optional<bool> has_valid_login(const Connection& connection, const Frame& frame) const;
-  // Whether the node had applied the deletion when the frame was sent.
-  static bool is_user_deleted(const Connection& connection, const Frame& frame);
   void on_submit(Connection& connection, const ClientRequest& request);
   void on_reply(Connection& connection, ClientId id, const ClientReply& reply);
   void on_data(Connection& connection, std::string_view bytes);
