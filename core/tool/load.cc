@@ -92,7 +92,7 @@ class Loader {
   }
 
   pb::BucketConfig target_config(pb::BucketConfig bucket) const {
-    if (!arguments_.into.empty() && is_selected(bucket.name())) {
+    if (!arguments_.into.empty()) {
       // A bucket of another type would make every command in that database fail.
       if (const int number = redis::database_number(arguments_.into);
           number >= 0 && !is_redis(bucket))
@@ -136,8 +136,9 @@ class Loader {
                          "Use another dump, or pass --allow-incomplete.");
     std::vector<BucketLoad> unprepared;
     for (const auto& [name, bucket] : buckets) {
+      if (!is_selected(name)) continue;
       const pb::BucketConfig config = target_config(bucket);
-      if (!is_selected(name) || prepared_.contains(config.name())) continue;
+      if (prepared_.contains(config.name())) continue;
       const bool is_known = summary_ && summary_->records.contains(name);
       unprepared.push_back({config, is_known ? summary_->records.at(name) : RecordTotals{}});
       checked_.insert(config.name());
