@@ -400,7 +400,9 @@ TEST_CASE("dump: users are restored with their grants and both secrets") {
     CHECK(succeed(source, admin + "get k --bucket b") == "live\n");
   }
 
-  CHECK(has_substring(run(target, load + " --replace --yes").err, "loaded 1 users"));
+  const ProgramResult loaded = run(target, load + " --replace --yes");
+  REQUIRE_MESSAGE(loaded.exit_status == 0, loaded.err);
+  CHECK(has_substring(loaded.err, "loaded 1 users"));
   for (const char* secret : {"old", "new"})
     CHECK(contents_of(target, " --user app --secret-file " + file(secret)).size() == 1);
 }
