@@ -105,6 +105,10 @@ constexpr FaultPoints kFaultPoints[] = {
 // Each enabled fault point fires at one of these rates.
 constexpr uint32_t kPerMillion[] = {200'000, 20'000, 2'000};
 
+// Some points are reached a few times per run, and would almost never fire at these rates. The
+// probability at the nth visit is therefore at least this value divided by n.
+constexpr uint64_t kFirstVisitPerMillion = 500'000;
+
 // A request tries a push to one owner at most three times before it times out. If all three were
 // rejected, the client would get an error that no fault explains, so this rate is capped.
 constexpr uint32_t kPushesPerMillion = 20'000;
@@ -154,16 +158,18 @@ FaultPointInjector::FaultPointInjector(const FaultPlan& plan, Chooser& chooser) 
     per_million_[fault_point] =
         kPerMillion[choices.below(Decision::kFaultPointRate, std::size(kPerMillion))];
   }
-  uint32_t& pushes = per_million_[index_of(VnodeFaultPoint::kRejectPushRequest)];
-  pushes = std::min(pushes, kPushesPerMillion);
 }
 
 bool FaultPointInjector::should_fire(size_t index, Chooser& chooser) {
   FaultPointStats::Count& count = stats_.fault_points[index];
   if (!count.is_enabled) return false;
   ++count.reach_count;
+  const uint32_t per_million =
+      index == index_of(VnodeFaultPoint::kRejectPushRequest)
+          ? std::min(per_million_[index], kPushesPerMillion)
+          : std::max(per_million_[index], uint32_t(kFirstVisitPerMillion / count.reach_count));
   const bool fired = chooser.stream(StreamKind::kFaultPoint, uint32_t(index))
-                         .chance(Decision::kFireFaultPoint, per_million_[index]);
+                         .chance(Decision::kFireFaultPoint, per_million);
   count.fire_count += fired;
   return fired;
 }

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "core/env/membership_fault_points.h"
+#include "core/env/vnode_fault_points.h"
 
 namespace fault_point_injector_test {
 
@@ -44,6 +45,25 @@ TEST_CASE("fault points: disabled ones draw nothing, enabled ones fire at one of
     rates.insert(count.fire_count < 50 ? 0 : count.fire_count < 500 ? 1 : 2);
   }
   CHECK(rates.size() == 3);
+}
+
+TEST_CASE("fault points: one that is reached only three times fires in most runs") {
+  FaultPlan plan;
+  plan.swarm = false;
+  plan.fault_points_per_million = 1'000'000;
+  const auto runs_that_fire = [&](FaultPoint fault_point) {
+    int runs = 0;
+    for (uint64_t seed = 0; seed < 200; ++seed) {
+      Chooser chooser(seed);
+      FaultPointInjector injector(plan, chooser);
+      for (int i = 0; i < 3; ++i) injector.should_fire(index_of(fault_point), chooser);
+      runs += injector.stats()[fault_point].fire_count > 0;
+    }
+    return runs;
+  };
+  CHECK(runs_that_fire(VnodeFaultPoint::kDelayErase) > 100);
+  // Three rejections in a row would fail a request.
+  CHECK(runs_that_fire(VnodeFaultPoint::kRejectPushRequest) < 30);
 }
 
 TEST_CASE("fault points: all are disabled in half of the runs of a swarm") {
