@@ -56,6 +56,16 @@ TEST_CASE("timeline: the examples pass") {
   }
 }
 
+TEST_CASE("timeline: a heartbeat that a pause has delayed explains a disk_full error") {
+  const absl::StatusOr<Scenario> scenario = parse_scenario(R"({
+      "name": "x", "nodes": {"count": 3}, "node": {"ring_gossip_interval_ms": 500},
+      "buckets": [{"name": "b", "write_quorum": 3}],
+      "clients": {"count": 6, "max_think_us": 20000}, "operations": {"put": 1},
+      "timeline": ["wait 1s", "fill-disk n2 500ms", "wait 400ms", "pause n0 12s", "wait 15s"]})");
+  REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
+  for (uint64_t seed = 1; seed <= 8; ++seed) CHECK(violation_of(*scenario, seed) == "");
+}
+
 TEST_CASE("timeline: a step in text form meets only the right expectation") {
   CHECK(
       run_steps(

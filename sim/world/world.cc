@@ -1069,6 +1069,9 @@ void World::track_quiescence() {
   }
   if (now_us_ <= permanent_faults_.disks_drained_us() || has_silent_connection())
     last_unhealthy_us_ = now_us_;
+  if ((last_unhealthy_us_ == now_us_ || faults_->had_fault_since(now_us_)) &&
+      was_reported_full_since(now_us_))
+    stale_full_report_us_ = now_us_;
   if (!is_settled()) last_unsettled_us_ = now_us_;
   if (std::ranges::any_of(machines_,
                           [](const Machine& machine) {

@@ -290,6 +290,8 @@ class World : public ClientHost,
   bool has_failed_since(uint64_t time_us) const;
   // When the data of any node last exceeded the space outside its reserve; 0: never.
   uint64_t last_filled_us() const;
+  // Whether some node may have regarded a disk as full at or after this time.
+  bool was_reported_full_since(uint64_t time_us) const;
   bool was_paused_since(uint64_t time_us, absl::FunctionRef<bool(const SimNode&)> matters) const;
   bool was_disturbed_since(uint64_t time_us) const;  // by either
   bool was_overloaded_since(uint64_t time_us) const;

@@ -484,6 +484,13 @@ uint64_t World::last_filled_us() const {
   return filled_us;
 }
 
+bool World::was_reported_full_since(uint64_t time_us) const {
+  const uint64_t report_us = is_single_node() ? 0 : kFullReportUs;
+  return faults_->was_low_on_space_since(earlier_by(time_us, kSpaceLagUs + report_us)) ||
+         last_filled_us() > earlier_by(time_us, report_us) ||
+         stale_full_report_us_ > earlier_by(time_us, recovery_time_us(scenario_));
+}
+
 bool World::has_failed_since(uint64_t time_us) const {
   if (last_filled_us() >= time_us) return true;
   return std::max({last_unhealthy_us_, last_lagging_us_, false_suspicion_us_, wrong_time_until_us_,
@@ -504,8 +511,7 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
       machines_[node].last_boot_us + starting_us >= since_us || machines_[node].has_handed_over;
   const uint64_t report_us = is_single_node() ? 0 : kFullReportUs;
   causes.disk_full =
-      faults_->was_low_on_space_since(earlier_by(since_us, kSpaceLagUs + report_us)) ||
-      last_filled_us() >= earlier_by(affected_us, report_us);
+      was_reported_full_since(since_us) || last_filled_us() >= earlier_by(affected_us, report_us);
   // A missing record can make a node treat its whole partition as corrupt.
   causes.corruption = faults_->was_corrupt_since(since_us) ||
                       std::ranges::any_of(machines_, [](const Machine& machine) {

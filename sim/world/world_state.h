@@ -184,6 +184,8 @@ struct WorldState {
   bool has_forced_reservation_ = false;
   uint64_t wrong_time_until_us_ = 0;  // when the effects of wrong clocks end
   uint64_t last_lagging_us_ = 0;      // when a replica last had yet to catch up after a fault
+  // When a fault last may have delayed the heartbeat that ends the report of a full disk.
+  uint64_t stale_full_report_us_ = 0;
   uint64_t next_scrub_us_ = 0;
   uint64_t expiry_checked_us_ = 0;
   bool has_reportable_loss_ = false;  // a destroyed disk had the only copy of a write
