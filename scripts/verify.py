@@ -19,6 +19,7 @@ import xml.etree.ElementTree as xml
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 BIN = ROOT / "build/release/bin"
 PAGE = "docs/testing/results.md"
+LONG_RUN_MINUTES = 14
 MUTANT_CHECKS = {"proofs": "proofs", "explore": "model checking", "walks": "model checking", "scenario": "simulation",
                  "histories": "simulation", "properties_test": "property-based tests"}
 
@@ -89,14 +90,21 @@ class Verification:
                 f"with {self.options.cases:,} inputs for each property.")
 
     def swarms(self):
-        def swarm(name, scenario, first, count):
+        def swarm(name, scenario, first, count, *settings):
             return json.loads(self.part(name, [BIN / "vordb-sim", "swarm", scenario, "--seeds", f"{first}..{first + count - 1}",
+                                               *(word for setting in settings for word in ("--set", setting)),
                                                "--jobs", self.options.jobs, "--keep", self.directory / "failures", "--json"]))
 
         files = [path.relative_to(ROOT) for path in sorted(ROOT.glob("scenarios/*.json")) if path.stem != "schema"]
+        files += [path.relative_to(ROOT) for path in sorted(ROOT.glob("scenarios/examples/*.json"))
+                  if "timeline" in json.loads(path.read_text())]
         return ([swarm(f"random-{offset}", "--random", self.first_seed + offset, min(250, self.options.seeds - offset))
                  for offset in range(0, self.options.seeds, 250)],
-                [swarm(f"scenario-{path.stem}", path, self.first_seed, self.options.scenario_seeds) for path in files])
+                [swarm(f"scenario-{path.stem}", path, self.first_seed, self.options.scenario_seeds) for path in files],
+                # Idempotency keys expire after ten minutes, which no scenario file reaches.
+                swarm("long", "scenarios/three-node-crashes.json", self.first_seed, self.options.scenario_seeds,
+                      f"duration_ms={60_000 * LONG_RUN_MINUTES}", "clients.count=2", "clients.max_think_us=500000",
+                      "faults.fault_points_per_million=500000", "minimum={}"))
 
     def mutants(self):
         """Returns the first killing check of each mutant, or None for a survivor."""
@@ -128,9 +136,9 @@ def quoted(names):
 
 def make_page(verification):
     proofs, models, properties = verification.proofs(), verification.models(), verification.properties()
-    drawn, shipped = verification.swarms()
+    drawn, shipped, long = verification.swarms()
     killers = verification.mutants()
-    swarms = drawn + shipped
+    swarms = drawn + shipped + [long]
     runs = [seed for swarm in swarms for seed in swarm["seeds"]]
     evaluated, excused = total(swarms, "properties", "evaluated"), total(swarms, "properties", "excused")
     messages = collections.Counter()
@@ -152,8 +160,8 @@ of them for every commit, with new seeds. Failures: {'; '.join(verification.fail
 | [Model checking](model-checking.md#model-checking) | {models} |
 | [Property-based tests](overview.md#methods) | {properties} |
 | [Deterministic simulation](simulation.md) | {sum(seed['outcome'] == 'VIOLATION' for seed in runs)} violations in \
-{sum(swarm['runs'] for swarm in drawn):,} drawn scenarios and {sum(swarm['runs'] for swarm in shipped):,} runs of {len(shipped)} scenario \
-files, from seed {verification.first_seed}. They had {sum(swarm['events'] for swarm in swarms):,} events in \
+{sum(swarm['runs'] for swarm in drawn):,} drawn scenarios, {sum(swarm['runs'] for swarm in shipped):,} runs of {len(shipped)} scenario \
+files, and {long['runs']} runs of {LONG_RUN_MINUTES} minutes, from seed {verification.first_seed}. They had {sum(swarm['events'] for swarm in swarms):,} events in \
 {sum(swarm['simulated_us'] for swarm in swarms) / 3.6e9:.1f} simulated hours. |
 | [Run-time checks](../internals/architecture.md#input-validation-and-authentication) | These runs checked {sum(messages.values()):,} \
 peer messages against the state of their receiver, in {len(messages)} combinations of message type and state. |
