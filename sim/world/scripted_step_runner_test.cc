@@ -66,6 +66,18 @@ TEST_CASE("timeline: a heartbeat that a pause has delayed explains a disk_full e
   for (uint64_t seed = 1; seed <= 8; ++seed) CHECK(violation_of(*scenario, seed) == "");
 }
 
+TEST_CASE("backup drill: the last load waits until no disk is reported full") {
+  const absl::StatusOr<Scenario> scenario = parse_scenario(R"({
+      "name": "x", "nodes": {"count": 3}, "duration_ms": 6000, "backup_keys": 1100,
+      "node": {"default_read_quorum": 2, "default_write_quorum": 2, "disk_capacity_bytes": 150000,
+               "read_quorum_timeout_ms": 1500, "write_quorum_timeout_ms": 2000,
+               "ring_gossip_interval_ms": 2500},
+      "buckets": [{"name": "b", "keys": 150, "max_value_bytes": 4000}], "operations": {"put": 1},
+      "clients": {"count": 1, "max_think_us": 480000}, "minimum": {"acknowledged": 0}})");
+  REQUIRE_MESSAGE(scenario.ok(), scenario.status().ToString());
+  for (uint64_t seed = 1; seed <= 5; ++seed) CHECK(violation_of(*scenario, seed) == "");
+}
+
 TEST_CASE("timeline: a step in text form meets only the right expectation") {
   CHECK(
       run_steps(

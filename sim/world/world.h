@@ -245,6 +245,7 @@ class World : public ClientHost,
   void on_user_change_response(uint32_t node, const ClusterChangeReply& reply,
                                const std::vector<std::string>& unconfirmed_members);
   bool may_have_delayed_requests() const;
+  bool should_delay_audit() const;
   bool poll_bootstrap_faults();
   // Returns the property that the last phase is waiting for, and the reason; empty if it is done.
   std::pair<Property, std::string> advance_probe();
