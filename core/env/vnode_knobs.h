@@ -38,6 +38,8 @@ struct VnodeKnobs {
   uint64_t max_push_entries = 2000;         // a read repair of more entries is left to gossip
   uint64_t max_fetches = 8;                 // snapshots received at once by one shard's vnodes
   uint64_t fetch_retry_us = 2'000'000;
+  // A key's causal delta that exceeds this size or max_reply_bytes is left to a snapshot (D16).
+  uint64_t max_key_delta_bytes = UINT64_MAX;
   uint64_t max_fetch_attempts = 5;     // requests for one part before the transfer is abandoned
   uint64_t fetch_scan_records = 2000;  // page size of the receiver's scan of its own entries
   // Snapshots are transferred in parts, which the next two values limit. Reading, sending or

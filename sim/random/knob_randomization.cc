@@ -62,6 +62,7 @@ const std::vector<KnobSpec>& knob_specs() {
       {"fast_page_records", &Knobs::fast_page_records, {1, 5}},
       {"max_fast_scans", &Knobs::max_fast_scans, {1, 100}},
       {"max_push_entries", &Knobs::max_push_entries, {20, 200}},
+      {"max_key_delta_bytes", &Knobs::max_key_delta_bytes, {300, 1500}},
       {"max_fetches", &Knobs::max_fetches, {1, 2}},
       {"fetch_retry_us", &Knobs::fetch_retry_us, {300'000, 6'000'000}},
       {"max_fetch_attempts", &Knobs::max_fetch_attempts, {1, 20}},

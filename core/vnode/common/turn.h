@@ -3,6 +3,7 @@
 // of the shard's event loop, and is passed to the vnode's methods.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <span>
 #include <vector>
@@ -48,6 +49,9 @@ struct Turn {
 
   bool is_available(NodeNumber peer) const {
     return !contains(suspected_peers, peer) && !contains(offline_peers, peer);
+  }
+  uint64_t max_key_delta_bytes() const {
+    return std::min(options.max_reply_bytes, env.knobs.vnode.max_key_delta_bytes);
   }
 };
 

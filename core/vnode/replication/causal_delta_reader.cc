@@ -18,8 +18,7 @@ CausalDelta::Bounds CausalDeltaReader::begin(std::span<const NodeNumber> to) con
   crdt::VersionVector known = vnode.peers.acknowledged_base(vnode.durable.clock.base(), to,
                                                             vnode.peer_context(turn.configuration));
   known.join(vnode.log.trimmed_through());
-  return {vnode.id, /*disk_snapshot=*/0, turn.options.max_reply_bytes, body,
-          crdt::VnodeClock(known)};
+  return {vnode.id, /*disk_snapshot=*/0, turn.max_key_delta_bytes(), body, crdt::VnodeClock(known)};
 }
 
 // Every write can start a push or a causal delta for a stale replica, with a size that depends on

@@ -101,9 +101,9 @@ std::optional<ReadRequest> SnapshotSender::next_read(const SnapshotSession& sess
   }
   if (session.begin.table == Table::kEntries) {
     if (!task.page) {
-      const CausalDelta::Bounds bounds{
-          vnode.id, session.disk_snapshot, turn.options.max_reply_bytes,
-          BodyLimits::of(turn.env.knobs.vnode), crdt::VnodeClock(vnode.log.trimmed_through())};
+      const CausalDelta::Bounds bounds{vnode.id, session.disk_snapshot, turn.max_key_delta_bytes(),
+                                       BodyLimits::of(turn.env.knobs.vnode),
+                                       crdt::VnodeClock(vnode.log.trimmed_through())};
       task.page = SnapshotPage(bounds, part_limits(task), session.begin);
     }
     return task.page->next_read(column_family(), turn.configuration);
