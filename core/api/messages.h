@@ -95,13 +95,16 @@ struct KeyMutation {
   uint32_t timeout_ms = 0;
   uint64_t expires_at_ms = 0;  // see ClientRequest
   Hlc min_hlc;                 // the mutation gets a higher timestamp
+  // DataType::weigh_inputs() of the quorum read. An owner that finds less asks for another (D24).
+  uint64_t min_input_weight = 0;
   std::vector<ShownWrites> node_context;
   OwnerQuorums quorums = {};
   ParseMemo parsed = {};  // of a program in `value`
   VORDB_FIELDS(KeyMutation, op, from, shard, partition_version, wants_acks, is_resp3,
                uses_node_context, checks_node_context, has_read_first, home_role, placement, bucket,
                key_hash, operation, key, value, elements, amount, now_ms, causal_context,
-               request_token, timeout_ms, expires_at_ms, min_hlc, node_context, quorums, parsed)
+               request_token, timeout_ms, expires_at_ms, min_hlc, min_input_weight, node_context,
+               quorums, parsed)
 };
 
 // Vnode -> coordinator: the result of a KeyMutation.
@@ -115,7 +118,7 @@ struct KeyMutationReply {
   // The mutation is durable, but the partition version has changed, so this reply does not count
   // toward the write quorum (C12).
   bool has_version_changed = false;
-  // The owner rejected the mutation because it may lack writes of the key (D19).
+  // The owner rejected the mutation because it may lack writes of the key (D19, D24).
   bool needs_read = false;
   std::string result;  // for a Redis write: the RESP-encoded replies to its commands
   // Not a result: the mutation needs further steps, and the coordinator should keep waiting.

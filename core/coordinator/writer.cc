@@ -17,6 +17,9 @@ namespace vordb::coordinator {
 
 namespace {
 
+// Concurrent removals also cause rereads (D24), and must not starve a mutation.
+constexpr uint8_t kMaxRereads = 2;
+
 // Whether the error describes the state of one owner, rather than a problem with the request.
 bool can_try_other_owner(ErrorCode code) {
   return code == ErrorCode::kUnavailable || code == ErrorCode::kNotReady ||
@@ -339,6 +342,11 @@ bool Writer::try_confirm_mutator(OpId op, const MergedResponses& merged) {
     wait_for_owner(op);
     return false;
   }
+  KeyMutation& mutation = quorum.write->mutation;
+  if (!mutation.uses_node_context && quorum.write->rereads < kMaxRereads) {
+    mutation.min_input_weight =
+        types::data_type(pending.type).weigh_inputs(mutation, *merged.state, quorum.write->mutator);
+  }
   // Collect the entries that the mutator lacks (`push.subkeys`). For the deletion of a set or
   // counter, also collect those to write back afterwards: all if it is a no-op, and otherwise those
   // that its delta might not remove, because the mutator lacks them or they were already removed
@@ -515,6 +523,12 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
     if (!quorum.home.record_rejection(quorum.sets, quorum.write->mutator, *quorum.error))
       return wait_for_owner(op);
     if (quorum.home.have_all_failed(quorum.sets)) return fail(op, *quorum.error);
+    return write(renew_id(op), WriteStep::kChooseOwner);
+  }
+  // The owner has found less data than the quorum read. The next one reveals a lost record (D24).
+  if (std::exchange(quorum.write->mutation.min_input_weight, 0) != 0 && reply.needs_read) {
+    ++quorum.write->rereads;
+    quorum.error.reset();
     return write(renew_id(op), WriteStep::kChooseOwner);
   }
   // With `reply.needs_read`, the owner may lack writes that this node has shown to clients (D19).

@@ -64,6 +64,20 @@ class SetType final : public Collection {
                 .limit = query.limit == 0 ? 0 : std::max(query.limit, query.limit + 1)}};
   }
 
+  // The number of elements that the mutation removes.
+  uint64_t weigh_inputs(const KeyMutation& mutation, const KeyState& state,
+                        NodeNumber) const override {
+    if (mutation.operation == Operation::kDelete) {
+      return std::ranges::count_if(state.entries, [&](const KeyEntry& e) {
+        return is_element(e.subkey) && is_present(*e.entry);
+      });
+    }
+    if (mutation.operation != Operation::kSetRemove) return 0;
+    return std::ranges::count_if(mutation.elements, [&](const std::string& element) {
+      return is_present(entry_or_empty(state, crdt::element_subkey(element)));
+    });
+  }
+
   std::optional<ClientError> validate(const ClientRequest& request) const override {
     const auto missing_element = [](const char* hint) {
       return ClientError{ErrorCode::kBadRequest, Outcome::kRejected, "no element was given", hint};

@@ -142,6 +142,7 @@ void encode_body(const KeyMutation& from, pb::PeerMessage* out) {
   to->set_has_read_first(from.has_read_first);
   to->set_home_role(uint32_t(from.home_role));
   to->set_min_hlc(from.min_hlc.word);
+  to->set_min_input_weight(from.min_input_weight);
   encode_shown_writes(from.node_context, to->mutable_node_context());
 }
 
@@ -331,6 +332,7 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
   to->has_read_first = from.has_read_first();
   to->home_role = HomeRole(from.home_role());
   to->min_hlc = Hlc{from.min_hlc()};
+  to->min_input_weight = from.min_input_weight();
   if (absl::Status status = decode_shown_writes(from.node_context(), &to->node_context);
       !status.ok())
     return status;

@@ -619,6 +619,53 @@ TEST_CASE("D24: an owner that has lost a counter does not execute the next updat
   }
 }
 
+TEST_CASE("D24: a mutation does not build on a record that is lost after the quorum read") {
+  const std::tuple<BucketType, Operation, Operation> kCases[] = {
+      {BucketType::kPnCounter, Operation::kCounterIncrement, Operation::kCounterIncrement},
+      {BucketType::kPnCounter, Operation::kCounterIncrement, Operation::kDelete},
+      {BucketType::kOrswot, Operation::kSetAdd, Operation::kSetRemove},
+      {BucketType::kOrswot, Operation::kSetAdd, Operation::kDelete}};
+  for (const auto& [type, first, second] : kCases) {
+    const std::string name = absl::StrCat("operations ", int(first), " and ", int(second));
+    CAPTURE(name);
+    int losses = 0;
+    for (size_t coordinator = 0; coordinator < 3; ++coordinator) {
+      Sites c("");
+      c.options.cache_bytes = 0;
+      for (const char site : {'a', 'a', 'a'}) c.add(site);
+      c.run_for(20'000);
+      c.create_bucket({"strict", type, 0, 3, 2, 2});
+      // With idempotency keys, the same owner executes both mutations (D17).
+      const auto mutation = [](Operation operation, const char* token) {
+        ClientRequest request = make_request(operation, "victim", "strict");
+        if (operation == Operation::kCounterIncrement) request.amount = 5;
+        if (operation == Operation::kSetAdd || operation == Operation::kSetRemove)
+          request.elements = {"e"};
+        request.request_token = token;
+        return request;
+      };
+      REQUIRE(c.succeeds(coordinator, mutation(first, "first")));
+      c.run_for(3'000);
+      c.link_filter = [&, is_lost = false](size_t, size_t to, const pb::PeerMessage& m) mutable {
+        if (!m.has_mutate() || std::exchange(is_lost, true)) return false;
+        ++losses;
+        for (const auto& entry : entries_of(c, to, "victim"))
+          c.disk(to).records().erase(entry.first);
+        return false;
+      };
+      for (int retry = 0; !c.succeeds(coordinator, mutation(second, "second")); ++retry) {
+        REQUIRE(retry < 5);
+        c.run_for(10'000);
+      }
+      c.run_for(20'000);
+      const ClientReply reply = c.run(0, make_request(Operation::kGet, "victim", "strict"));
+      CHECK(reply.counter == (first == second ? 10 : 0));
+      CHECK(reply.items.empty());
+    }
+    CHECK(losses == 2);
+  }
+}
+
 TEST_CASE("H12: a key fails while its home has a deleted member, until a scrub removes it") {
   Sites c("aaa");
   c.create_database(/*quorum=*/2);

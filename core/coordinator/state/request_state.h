@@ -104,6 +104,7 @@ struct WriteState {
   OwnerMask mutation_holders = 0;  // the owners that have stored it
   bool was_resent = false;         // if true, a rejection does not prove that nothing was applied
   bool ignore_acks = false;        // true if the owners changed after the mutation was sent
+  uint8_t rereads = 0;             // rejections because of KeyMutation::min_input_weight
   // For the deletion of a set or counter: the entries to write back if it turns out to be a no-op.
   // These are all entries that the quorum read returned.
   std::vector<std::string> write_back_if_no_op;
@@ -114,7 +115,7 @@ struct WriteState {
   std::vector<std::string> write_back_always;
   std::vector<ShownWrites> required_writes;  // what the read first must include (D19)
   VORDB_FIELDS(WriteState, mutation, needs_read, mutator, dot, mutation_holders, was_resent,
-               ignore_acks, write_back_if_no_op, write_back_always, required_writes)
+               ignore_acks, rereads, write_back_if_no_op, write_back_always, required_writes)
 };
 
 // The progress of a request that may involve several owners. Reads and mutations share two

@@ -85,6 +85,11 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
   // Read first: the coordinator must fetch writes that this owner may lack, and then retry.
   if (mutation.checks_node_context && may_lack_writes(mutate, *bucket, expired_meta))
     return request_read(std::move(mutation));
+  // Reread: the disk may have lost a record since the quorum read has compared it (D24).
+  if (mutation.min_input_weight != 0 && !key.has_more() && !mutate.resume_after_subkey &&
+      !mutate.is_purging && !mutate.is_purged &&
+      type.weigh_inputs(mutation, key.state, vnode.self.node) < mutation.min_input_weight)
+    return request_read(std::move(mutation));
   // Purge: the old entries of an expired key go first, or the write would revive them.
   if (mutate.is_purging || (expired_meta && !types::is_removal(mutation.operation)))
     return purge_expired_key(task, type, hlc);
