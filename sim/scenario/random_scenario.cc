@@ -316,7 +316,11 @@ class ScenarioDrawer {
     maybe_set(20, faults, "targeted_crash_per_million", {100, 500});
     maybe_set(40, faults, "max_random_knobs", {2, 6});
     maybe_set(35, faults, "fault_points_per_million", {100'000, 300'000});
-    if (count_ >= 3 && chance(4)) json_["permanent_faults_ms"] = 20'000;
+    if (count_ < 3 || !chance(4)) return;
+    json_["permanent_faults_ms"] = 20'000;
+    // Low limits would excuse most checks of quorum_available.
+    json_["node"].erase("max_requests_in_flight");
+    json_["node"].erase("max_bytes_in_flight");
   }
 
   Generator random_;
