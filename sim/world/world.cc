@@ -956,14 +956,6 @@ bool World::may_have_delayed_requests() const {
   return !is_single_node() && now_us_ < fault_delays_end_us_ + waits_us;
 }
 
-bool World::should_delay_audit() const {
-  // A subscriber learns of a loss on a silent connection only after that has timed out.
-  if (scenario_.redis.clients != 0 && has_silent_connection()) return true;
-  // The backup drill's last load must succeed, which a peer's report of a full disk prevents.
-  return scenario_.backup_keys != 0 && now_us_ - phase_since_us_ < max_settle_us_ &&
-         was_reported_full_since(now_us_ - std::min(now_us_, scenario_.node.heartbeat_us()));
-}
-
 // Ends the faults of the bootstrap when they are due. Returns whether they were still running.
 bool World::poll_bootstrap_faults() {
   if (now_us_ < bootstrap_faults_until_us_) return true;

@@ -245,7 +245,6 @@ class World : public ClientHost,
   void on_user_change_response(uint32_t node, const ClusterChangeReply& reply,
                                const std::vector<std::string>& unconfirmed_members);
   bool may_have_delayed_requests() const;
-  bool should_delay_audit() const;
   bool poll_bootstrap_faults();
   // Returns the property that the last phase is waiting for, and the reason; empty if it is done.
   std::pair<Property, std::string> advance_probe();
@@ -293,6 +292,7 @@ class World : public ClientHost,
   uint64_t last_filled_us() const;
   // Whether some node may have regarded a disk as full at or after this time.
   bool was_reported_full_since(uint64_t time_us) const;
+  bool should_delay_audit() const;
   bool was_paused_since(uint64_t time_us, absl::FunctionRef<bool(const SimNode&)> matters) const;
   bool was_disturbed_since(uint64_t time_us) const;  // by either
   bool was_overloaded_since(uint64_t time_us) const;

@@ -491,6 +491,14 @@ bool World::was_reported_full_since(uint64_t time_us) const {
          stale_full_report_us_ > earlier_by(time_us, recovery_time_us(scenario_));
 }
 
+bool World::should_delay_audit() const {
+  // A subscriber learns of a loss on a silent connection only after that has timed out.
+  if (scenario_.redis.clients != 0 && has_silent_connection()) return true;
+  // The backup drill's last load must succeed, which a peer's report of a full disk prevents.
+  return scenario_.backup_keys != 0 && now_us_ - phase_since_us_ < max_settle_us_ &&
+         was_reported_full_since(earlier_by(now_us_, scenario_.node.heartbeat_us()));
+}
+
 bool World::has_failed_since(uint64_t time_us) const {
   if (last_filled_us() >= time_us) return true;
   return std::max({last_unhealthy_us_, last_lagging_us_, false_suspicion_us_, wrong_time_until_us_,
