@@ -20,6 +20,10 @@ namespace {
 // Whether the key, which each changed entry repeats, is larger than the fixed cost of an entry.
 bool has_long_key(const KeyMutation& mutation) { return mutation.key.size() > 256; }
 
+bool is_first_step(const MutateTask& mutate) {
+  return !mutate.is_purging && !mutate.is_purged && !mutate.resume_after_subkey;
+}
+
 }  // namespace
 
 using crdt::Dot;
@@ -86,8 +90,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
   if (mutation.checks_node_context && may_lack_writes(mutate, *bucket, expired_meta))
     return request_read(std::move(mutation));
   // Reread: the disk may have lost a record since the quorum read has compared it (D24).
-  if (mutation.min_input_weight != 0 && !key.has_more() && !mutate.resume_after_subkey &&
-      !mutate.is_purging && !mutate.is_purged &&
+  if (mutation.min_input_weight != 0 && is_first_step(mutate) && !key.has_more() &&
       type.weigh_inputs(mutation, key.state, vnode.self.node) < mutation.min_input_weight)
     return request_read(std::move(mutation));
   // Purge: the old entries of an expired key go first, or the write would revive them.
@@ -382,7 +385,7 @@ bool Writer::must_compare_ranges(KeyTask& task, const types::Edit& edit) {
 bool Writer::may_lack_writes(const MutateTask& mutate, const Bucket& bucket,
                              const Entry* expired_meta) const {
   const KeyMutation& m = mutate.mutation;
-  if (mutate.is_purging || mutate.is_purged || mutate.resume_after_subkey) return false;
+  if (!is_first_step(mutate)) return false;
   // A renewal is a write on another owner that has extended the TTL.
   const bool may_be_renewed =
       expired_meta &&
@@ -526,7 +529,7 @@ TaskStatus Writer::repeat_result(KeyTask& task) {
   return TaskStatus::kFinished;
 }
 
-// Rejects the mutation, and asks its coordinator to read the key from all owners first (D19).
+// Rejects the mutation, and asks its coordinator to read the key first (D19, D24).
 // Another owner may execute the next attempt, so the required writes include those that the
 // coordinator's own replica has shown. A remote coordinator has added these already.
 TaskStatus Writer::request_read(KeyMutation&& mutation) {
