@@ -30,6 +30,7 @@
 #include "core/base/parse_memo.h"
 #include "core/crdt/dot.h"
 #include "core/crdt/hlc.h"
+#include "core/crdt/number.h"
 #include "core/crdt/version_vector.h"
 #include "core/crdt/vnode_clock.h"
 
@@ -96,7 +97,7 @@ struct KeyMutation {
   uint64_t expires_at_ms = 0;  // see ClientRequest
   Hlc min_hlc;                 // the mutation gets a higher timestamp
   // DataType::weigh_inputs() of the quorum read. An owner that finds less asks for another (D24).
-  uint64_t min_input_weight = 0;
+  crdt::CounterTotal min_input_weight = 0;
   std::vector<ShownWrites> node_context;
   OwnerQuorums quorums = {};
   ParseMemo parsed = {};  // of a program in `value`
@@ -118,7 +119,8 @@ struct KeyMutationReply {
   // The mutation is durable, but the partition version has changed, so this reply does not count
   // toward the write quorum (C12).
   bool has_version_changed = false;
-  // The owner rejected the mutation because it may lack writes of the key (D19, D24).
+  // The owner rejected the mutation because it may lack writes of the key (D19, D24). If the
+  // outcome is unknown, it has applied the earlier steps of a deletion.
   bool needs_read = false;
   std::string result;  // for a Redis write: the RESP-encoded replies to its commands
   // Not a result: the mutation needs further steps, and the coordinator should keep waiting.

@@ -510,7 +510,11 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
                        pending.deadline_us;
   // After a flush, any effect is gone with the bucket, and the next attempt uses the new one.
   const bool is_flushed = error.code == ErrorCode::kBucketNotFound && !pending.database.empty();
-  const bool can_retry = error.outcome == Outcome::kRejected && can_try_other_owner(error.code);
+  // The owner has found less data than the quorum read. The next one reveals a lost record (D24).
+  const bool must_reread =
+      std::exchange(quorum.write->mutation.min_input_weight, 0) != 0 && reply.needs_read;
+  const bool can_retry =
+      must_reread || (error.outcome == Outcome::kRejected && can_try_other_owner(error.code));
   if (!(can_retry || is_flushed) || is_late) return fail(op, std::move(error));
   quorum.error = std::move(error);
   quorum.stage = Stage::kWaiting;
@@ -525,8 +529,8 @@ void Writer::handle_rejection(KeyMutationReply&& reply) {
     if (quorum.home.have_all_failed(quorum.sets)) return fail(op, *quorum.error);
     return write(renew_id(op), WriteStep::kChooseOwner);
   }
-  // The owner has found less data than the quorum read. The next one reveals a lost record (D24).
-  if (std::exchange(quorum.write->mutation.min_input_weight, 0) != 0 && reply.needs_read) {
+  if (must_reread) {
+    quorum.write->was_resent |= quorum.error->outcome == Outcome::kUnknown;
     ++quorum.write->rereads;
     quorum.error.reset();
     return write(renew_id(op), WriteStep::kChooseOwner);

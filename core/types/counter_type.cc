@@ -25,9 +25,9 @@ class CounterType final : public Collection {
   // deletion thus takes one step; a partly reset counter would show a value that it never had.
   constexpr CounterType() : Collection({.header_end = "\x03"}) {}
 
-  // The sum of the totals, which saturates. An update builds only on those of its executor.
-  uint64_t weigh_inputs(const KeyMutation& mutation, const KeyState& state,
-                        NodeNumber executor) const override {
+  // The sum of the totals. An update builds only on those of its executor.
+  crdt::CounterTotal weigh_inputs(const KeyMutation& mutation, const KeyState& state,
+                                  NodeNumber executor) const override {
     crdt::CounterTotal sum = 0;
     for (const KeyEntry& e : state.entries) {
       if (e.subkey == crdt::meta_subkey() || !is_present(*e.entry)) continue;
@@ -35,7 +35,7 @@ class CounterType final : public Collection {
       if (mutation.operation == Operation::kDelete || newest.dot.replica.node == executor)
         sum += newest.payload.p + newest.payload.n;
     }
-    return uint64_t(std::min<crdt::CounterTotal>(sum, UINT64_MAX));
+    return sum;
   }
 
   Edit drop(KeyState& state, std::string_view subkey, const Stability& stability) const override {

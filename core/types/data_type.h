@@ -204,8 +204,9 @@ class DataType {
   virtual LoadPlan plan_write(const KeyMutation& mutation, const PlanContext& context) const = 0;
   // Measures the data in `state` that the mutation builds on or removes, if `executor` applies it.
   // A lost or reverted record lowers the weight, and among mutations only removals do (D24).
-  virtual uint64_t weigh_inputs(const KeyMutation& /*mutation*/, const KeyState& /*state*/,
-                                NodeNumber /*executor*/) const {
+  virtual crdt::CounterTotal weigh_inputs(const KeyMutation& /*mutation*/,
+                                          const KeyState& /*state*/,
+                                          NodeNumber /*executor*/) const {
     return 0;
   }
   // Changes `key.state`, which holds the planned entries, and returns the changes for the vnode to

@@ -65,8 +65,8 @@ class SetType final : public Collection {
   }
 
   // The number of elements that the mutation removes.
-  uint64_t weigh_inputs(const KeyMutation& mutation, const KeyState& state,
-                        NodeNumber) const override {
+  crdt::CounterTotal weigh_inputs(const KeyMutation& mutation, const KeyState& state,
+                                  NodeNumber) const override {
     if (mutation.operation == Operation::kDelete) {
       return std::ranges::count_if(state.entries, [&](const KeyEntry& e) {
         return is_element(e.subkey) && is_present(*e.entry);

@@ -142,7 +142,8 @@ void encode_body(const KeyMutation& from, pb::PeerMessage* out) {
   to->set_has_read_first(from.has_read_first);
   to->set_home_role(uint32_t(from.home_role));
   to->set_min_hlc(from.min_hlc.word);
-  to->set_min_input_weight(from.min_input_weight);
+  to->set_min_input_weight(uint64_t(from.min_input_weight));
+  to->set_min_input_weight_high(uint64_t(from.min_input_weight >> 64));
   encode_shown_writes(from.node_context, to->mutable_node_context());
 }
 
@@ -332,7 +333,8 @@ absl::Status decode_body(const pb::PeerMessage& message, KeyMutation* to) {
   to->has_read_first = from.has_read_first();
   to->home_role = HomeRole(from.home_role());
   to->min_hlc = Hlc{from.min_hlc()};
-  to->min_input_weight = from.min_input_weight();
+  to->min_input_weight =
+      crdt::CounterTotal{from.min_input_weight_high()} << 64 | from.min_input_weight();
   if (absl::Status status = decode_shown_writes(from.node_context(), &to->node_context);
       !status.ok())
     return status;

@@ -2,6 +2,7 @@
 // H12).
 #include <doctest/doctest.h>
 
+#include <array>
 #include <map>
 #include <string>
 
@@ -660,6 +661,57 @@ TEST_CASE("D24: a mutation does not build on a record that is lost after the quo
       c.run_for(20'000);
       const ClientReply reply = c.run(0, make_request(Operation::kGet, "victim", "strict"));
       CHECK(reply.counter == (first == second ? 10 : 0));
+      CHECK(reply.items.empty());
+    }
+    CHECK(losses == 2);
+  }
+}
+
+TEST_CASE("D24: a mutation does not build on a large key that is damaged after the quorum read") {
+  for (const bool is_set : {true, false}) {
+    CAPTURE(is_set);
+    int losses = 0;
+    for (size_t coordinator = 0; coordinator < 3; ++coordinator) {
+      Sites c("");
+      c.options.cache_bytes = 0;
+      for (const char site : {'a', 'a', 'a'}) c.add(site);
+      c.run_for(20'000);
+      c.create_bucket(
+          {"strict", is_set ? BucketType::kOrswot : BucketType::kPnCounter, 0, 3, 2, 2});
+      // The deletion of the set takes three steps, and the totals of the counter exceed 2^64.
+      std::array<MemoryDisk::Records, 3> old;
+      for (int i = 0; i < 5; ++i) {
+        for (size_t node = 0; node < 3; ++node) old[node] = entries_of(c, node, "victim");
+        ClientRequest request = make_request(
+            is_set ? Operation::kSetAdd : Operation::kCounterIncrement, "victim", "strict");
+        for (int j = 0; is_set && j < 500; ++j) request.elements.push_back(absl::StrCat(j, "-", i));
+        if (!is_set) request.amount = i == 4 ? 5 : INT64_MAX;
+        if (!is_set && i % 2 != 0) request.operation = Operation::kCounterDecrement;
+        request.request_token = absl::StrCat("token", i);
+        REQUIRE(c.succeeds(coordinator, request));
+        c.run_for(3'000);
+      }
+      c.link_filter = [&, is_lost = false](size_t, size_t to, const pb::PeerMessage& m) mutable {
+        if (!m.has_mutate() || std::exchange(is_lost, true)) return false;
+        ++losses;
+        if (is_set) c.disk(to).records().erase(entries_of(c, to, "250-4").begin()->first);
+        for (const auto& [key, value] : old[to]) c.disk(to).records()[key] = value;
+        return false;
+      };
+      ClientRequest request = make_request(
+          is_set ? Operation::kDelete : Operation::kCounterIncrement, "victim", "strict");
+      request.amount = !is_set;
+      request.request_token = "last";
+      const ClientReply first = c.run(coordinator, request);
+      if (is_set && first.kind == ClientReply::Kind::kError)
+        CHECK(first.error.outcome == Outcome::kUnknown);
+      for (int retry = 0; !c.succeeds(coordinator, request); ++retry) {
+        REQUIRE(retry < 5);
+        c.run_for(10'000);
+      }
+      c.run_for(20'000);
+      const ClientReply reply = c.run(0, make_request(Operation::kGet, "victim", "strict"));
+      CHECK(reply.counter == (is_set ? 0 : 6));
       CHECK(reply.items.empty());
     }
     CHECK(losses == 2);

@@ -88,11 +88,14 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
                                   : nullptr;
   // Read first: the coordinator must fetch writes that this owner may lack, and then retry.
   if (mutation.checks_node_context && may_lack_writes(mutate, *bucket, expired_meta))
-    return request_read(std::move(mutation));
-  // Reread: the disk may have lost a record since the quorum read has compared it (D24).
-  if (mutation.min_input_weight != 0 && is_first_step(mutate) && !key.has_more() &&
-      type.weigh_inputs(mutation, key.state, vnode.self.node) < mutation.min_input_weight)
-    return request_read(std::move(mutation));
+    return request_read(mutate);
+  // Reread: the disk may have lost a record since the quorum read has compared it (D24). The steps
+  // of a deletion must find the weight together.
+  if (mutation.min_input_weight != 0) {
+    mutation.min_input_weight -= std::min(mutation.min_input_weight,
+                                          type.weigh_inputs(mutation, key.state, vnode.self.node));
+    if (mutation.min_input_weight != 0 && !key.has_more()) return request_read(mutate);
+  }
   // Purge: the old entries of an expired key go first, or the write would revive them.
   if (mutate.is_purging || (expired_meta && !types::is_removal(mutation.operation)))
     return purge_expired_key(task, type, hlc);
@@ -532,12 +535,14 @@ TaskStatus Writer::repeat_result(KeyTask& task) {
 // Rejects the mutation, and asks its coordinator to read the key first (D19, D24).
 // Another owner may execute the next attempt, so the required writes include those that the
 // coordinator's own replica has shown. A remote coordinator has added these already.
-TaskStatus Writer::request_read(KeyMutation&& mutation) {
+TaskStatus Writer::request_read(MutateTask& mutate) {
+  KeyMutation& mutation = mutate.mutation;
   const bool is_local = mutation.from == 0;
   KeyMutationReply reply;
   reply.op = mutation.op;
   reply.error = rejected(ErrorCode::kUnavailable,
                          "the replica may not have received all writes of the key yet", "retry");
+  if (!mutate.dots.empty()) reply.error->outcome = Outcome::kUnknown;
   reply.needs_read = true;
   reply.required_writes = mutation.node_context;
   if (is_local) {

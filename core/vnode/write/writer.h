@@ -83,7 +83,7 @@ class Writer : Component {
   void acknowledge(KeyTask& task, const crdt::Dot& dot, Hlc hlc);
   std::string make_reply_token(const KeyTask& task, Hlc hlc) const;
   TaskStatus repeat_result(KeyTask& task);
-  TaskStatus request_read(KeyMutation&& mutation);
+  TaskStatus request_read(MutateTask& mutate);
   TaskStatus reject(const MutateTask& mutate, ClientError error);
 
   WriteState& state_;
