@@ -48,11 +48,11 @@ bool Collection::is_visible(const KeyState& state, uint64_t now_ms) const {
 
 // A mutation depends on earlier writes if it must know whether the key has expired, or what to
 // remove. A removal of elements with a causal context need not know the latter: the context lists
-// the writes that the client has seen, and only those are removed. A counter update builds on
-// its owner's totals, which a quorum read checks (D24).
+// the writes that the client has seen, and only those are removed. However, such a removal and a
+// counter update build on their owner's entries, which a quorum read checks (D24).
 MutationTraits Collection::traits(const KeyMutation& mutation, const Bucket& bucket) const {
   return {.depends_on_state = bucket.has_expiry_entries() ||
-                              (!layout().has_members() && bucket.is_strict()) ||
+                              (bucket.is_strict() && mutation.operation != Operation::kSetAdd) ||
                               mutation.operation == Operation::kDelete ||
                               (is_removal(mutation.operation) && !mutation.causal_context),
           .adds_data = !is_removal(mutation.operation)};
