@@ -221,7 +221,8 @@ void Reader::retry(OpId op) {
     return quorum.reads.responses.empty() ? read_next_replica(op) : merge_reads(op);
   }
   // The wait for a replica may have ended, because of a timeout or a suspicion.
-  const bool may_wait = quorum.reads.all_replicas_until_us != 0 ||
+  const bool may_wait = std::exchange(quorum.client_read.confirming_owners, 0) != 0 ||
+                        quorum.reads.all_replicas_until_us != 0 ||
                         (quorum.write && !lacks_causal_context(state_of(op)));
   if (may_wait && try_merge_reads(op)) return;
   // All replicas have responded, but the responses were insufficient. Read them again, because
@@ -325,7 +326,7 @@ void Reader::begin_quorum_read(OpId op) {
   } else if (pending.reserved_bytes > turn.options.max_bytes_in_flight / kLargeReadDivisor) {
     to = minimal_quorum(quorum, to, turn);
   }
-  send_reads(op, to);
+  send_reads(op, to | quorum.client_read.confirming_owners);
 }
 
 // Sends the read to the owners in `to`, unless it must first wait for a byte reservation.
@@ -500,7 +501,9 @@ bool Reader::try_merge_reads(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
   if (!quorum.sets.has_quorum(quorum.reads.responders, quorum.responses_needed)) return false;
-  if (awaited_mutators(quorum, turn) != 0) return false;
+  if (awaited_mutators(quorum, turn) != 0 ||
+      (quorum.client_read.confirming_owners & awaited_members(quorum, turn)) != 0)
+    return false;
   // A read first, which is still running here, has its own rule for when the responses suffice.
   if (quorum.write && quorum.write->mutation.has_read_first)
     return NodeContextTracker(*this).try_complete_read_first(op);
@@ -532,7 +535,7 @@ bool Reader::try_merge_reads(OpId op) {
 
 void Reader::merge_reads(OpId op) {
   const RequestState& pending = state_of(op);
-  const QuorumState& quorum = *pending.quorum;
+  QuorumState& quorum = quorum_of(op);
   std::vector<std::string> requested = quorum.read.subkeys;
   if (pending.has_single_entry()) requested = {std::string(crdt::kRegisterSubkey)};
   const bool compare_clocks_if_absent =
@@ -540,6 +543,7 @@ void Reader::merge_reads(OpId op) {
   MergedResponses merged =
       merge_responses(quorum.reads.responses, requested, compare_clocks_if_absent);
   if (Repairer(*this).try_check_removals(op, merged)) return;
+  quorum.client_read.confirming_owners = 0;
   if (quorum.write) {
     Writer(*this).write(op, WriteStep::kRepairOwner, &merged);
   } else {

@@ -217,15 +217,16 @@ TEST_CASE("coordinator: responses under another version are dropped, and the rea
 TEST_CASE("coordinator: a read is repeated if a responder is removed during a removal check") {
   Harness harness({1, 2, 3});
   const ClientId client = harness.submit(Operation::kSetMembers, "orswot 2,2");
-  for (const bool is_last_check : {false, true}) {
-    harness.take<KeyRead>(2);
+  for (const NodeNumber contestant : {3, 2}) {
+    const NodeNumber other = 5 - contestant;
+    harness.take<KeyRead>(other);
     harness.respond_to_read(1, Harness::set_state({}), {kDot1});
-    harness.respond_to_read(3, Harness::set_state({{"x", kDot1}}), {kDot1});
-    if (is_last_check) harness.remove_member(3);
-    harness.ack_push(1, {2});
+    harness.respond_to_read(contestant, Harness::set_state({{"x", kDot1}}), {kDot1});
+    if (contestant == 2) harness.remove_member(2);
+    harness.ack_push(1, {other});
   }
   REQUIRE_FALSE(harness.has_reply(client));
-  for (const NodeNumber node : {1, 2})
+  for (const NodeNumber node : {1, 3})
     harness.respond_to_read(node, Harness::set_state({}), {kDot1});
   CHECK(harness.has_reply(client));
 }

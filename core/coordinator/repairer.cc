@@ -174,10 +174,13 @@ void Repairer::check_push_acks(OpId op) {
     // A responder may have been removed from the cluster during the check.
     if (!quorum.sets.has_quorum(quorum.reads.responders, quorum.responses_needed))
       return Reader(*this).begin_quorum_read(renew_id(op));
-    // An owner also accepts the push if the sender has received a newer write since it responded.
-    // The responses would then be outdated, so a client's read is repeated once.
-    if (!quorum.write && !std::exchange(quorum.client_read.has_repeated_read, true))
-      return Reader(*this).begin_quorum_read(renew_id(op));
+    // An owner also accepts the push if it or the sender has a newer write than the responses. A
+    // client's read is therefore repeated with the accepting owners.
+    if (!quorum.write) {
+      const OwnerMask earlier = std::exchange(quorum.client_read.confirming_owners, holders);
+      if (earlier == 0 || (earlier & ~quorum.reads.responders) != 0)
+        return Reader(*this).begin_quorum_read(renew_id(op));
+    }
     quorum.reads.removal_check->holders = holders;
     quorum.stage = Stage::kReadingQuorum;
     quorum.push = {};

@@ -200,6 +200,7 @@ void Retrier::apply_configuration(OpId op) {
   // Raising a bucket's quorums changes the version of every partition, so it ends up here (C39).
   pending.raise_quorums(turn.configuration);
   quorum.tried_owners = quorum.reads.outvoted_owners = quorum.retry_round = 0;
+  quorum.client_read.confirming_owners = 0;
   quorum.home.reset();
   if (pending.awaits_bytes) return;  // resume_with_bytes() starts the attempt
   if (quorum.write) return Writer(*this).adopt_new_owners(op);

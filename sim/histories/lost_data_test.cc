@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "core/cluster/config/ring.h"
@@ -715,6 +716,26 @@ TEST_CASE("D24: a mutation does not build on a large key that is damaged after t
       CHECK(reply.items.empty());
     }
     CHECK(losses == 2);
+  }
+}
+
+TEST_CASE("D24: a write that replaces a lost element does not confirm its removal") {
+  for (const size_t writer : {1, 2}) {
+    Sites c("aaa");
+    c.create_bucket({"strict", BucketType::kOrswot, 0, 3, 2, 2});
+    ClientRequest add = make_request(Operation::kSetAdd, "victim", "strict");
+    add.elements = {"e"};
+    REQUIRE(c.succeeds(writer, add));
+    c.run_for(3'000);
+    tamper(c, 0, "victim");
+    c.link_filter = [&](size_t from, size_t, const pb::PeerMessage& m) {
+      return from == writer && !m.has_read_reply() &&
+             absl::StrContains(m.SerializeAsString(), "victim");
+    };
+    add.w = 1;
+    REQUIRE(c.succeeds(writer, add));
+    const ClientReply reply = c.run(0, make_request(Operation::kGet, "victim", "strict"));
+    CHECK((reply.kind == ClientReply::Kind::kError || reply.items.size() == 1));
   }
 }
 

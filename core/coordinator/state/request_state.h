@@ -86,12 +86,13 @@ struct PushProgress {
   VORDB_FIELDS(PushProgress, subkeys, senders, entry_holders, acked_senders)
 };
 
-// The state that only a client's read has (reader.h). All false for a mutation.
+// The state that only a client's read has (reader.h). All zero for a mutation.
 struct ReadState {
   bool is_strict = false;               // whether W owners must hold the result (C15)
   bool is_checking_set_exists = false;  // whether it is checking that a set exists (probe_set())
-  bool has_repeated_read = false;       // whether a removal check has caused its one extra read
-  VORDB_FIELDS(ReadState, is_strict, is_checking_set_exists, has_repeated_read)
+  // The owners that have confirmed a removal, if that has caused the current read (D24).
+  OwnerMask confirming_owners = 0;
+  VORDB_FIELDS(ReadState, is_strict, is_checking_set_exists, confirming_owners)
 };
 
 // The state that only a mutation has (writer.h).
