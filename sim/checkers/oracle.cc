@@ -1,6 +1,7 @@
 #include "sim/checkers/oracle.h"
 
 #include <algorithm>
+#include <set>
 
 #include "sim/checkers/audit_oracle.h"
 #include "sim/checkers/bucket_oracle.h"
@@ -105,6 +106,14 @@ struct OracleDispatcher::Impl {
         std::max(context.losses[call.bucket].last_table_change, step);
   }
 
+  void record_mutation(const Call& call, bool is_in_flight) {
+    if (!call.is_mutation() || !row_of(call.operation).is_key_op) return;
+    auto& [in_flight, has_overlap] = mutations[{call.bucket, call.key}];
+    in_flight.erase(call.id);
+    has_overlap = !in_flight.empty() && (has_overlap || is_in_flight);
+    if (is_in_flight) in_flight.insert(call.id);
+  }
+
   void on_bucket_drop_begin(const Call& call) {
     OracleContext::BucketLossState& losses = context.losses[call.bucket];
     ++losses.drops_in_flight;
@@ -131,6 +140,11 @@ struct OracleDispatcher::Impl {
   TimestampOracle timestamps;
   ErrorOracle errors;
   bool has_stale_replicas = false;  // a restored disk has served
+  struct Mutations {
+    std::set<uint64_t> in_flight;
+    bool has_overlap = false;  // since the last time that none was in flight
+  };
+  std::map<std::pair<uint32_t, uint32_t>, Mutations> mutations;  // by bucket and key index
 };
 
 OracleDispatcher::OracleDispatcher(const WorkloadKeyspace& keyspace, Findings& findings,
@@ -140,6 +154,7 @@ OracleDispatcher::~OracleDispatcher() = default;
 
 void OracleDispatcher::on_begin(const Call& call) {
   impl_->record_table_change(call, call.span.begin);
+  impl_->record_mutation(call, /*is_in_flight=*/true);
   impl_->buckets.on_begin(call);
   impl_->removals.on_begin(call);
   if (impl_->is_checked(call)) impl_->oracle_for(call.bucket).on_begin(call);
@@ -149,6 +164,7 @@ void OracleDispatcher::on_begin(const Call& call) {
 void OracleDispatcher::on_response(const Call& call, const ClientReply& reply,
                                    const ErrorCauses& causes) {
   impl_->record_table_change(call, call.span.end);
+  impl_->record_mutation(call, /*is_in_flight=*/false);
   impl_->context.may_be_forwarded =
       causes.node_starting || causes.disk_full || causes.corruption || causes.forwarding;
   if (reply.kind == ClientReply::Kind::kError) {
@@ -189,6 +205,7 @@ void OracleDispatcher::on_attempt_failed(const Call& call, const ClientError& er
 
 void OracleDispatcher::on_indeterminate(const Call& call, Step end) {
   impl_->record_table_change(call, end);
+  impl_->record_mutation(call, /*is_in_flight=*/false);
   impl_->buckets.on_indeterminate(call, end);
   if (impl_->is_checked(call)) impl_->oracle_for(call.bucket).on_indeterminate(call, end);
   if (call.operation == Operation::kDeleteBucket) {
@@ -212,7 +229,10 @@ std::shared_ptr<const SessionGuarantee> OracleDispatcher::implied_guarantee(
 void OracleDispatcher::on_key_loss(Step step, uint32_t bucket, uint32_t key, KeyLoss loss) {
   OracleContext::KeyLossState& state = impl_->context.key_losses[{bucket, key}];
   state.is_damaged |= loss >= KeyLoss::kDamaged;
-  if (loss == KeyLoss::kDamaged) return;
+  // The quorum read of a mutation cannot check a write that has followed it (D24).
+  const bool is_unchecked = impl_->mutations[{bucket, key}].has_overlap &&
+                            impl_->context.keyspace.bucket(bucket).config.type != BucketType::kLww;
+  if (loss == KeyLoss::kDamaged && !is_unchecked) return;
   state.last_loss = step;
   state.has_lost_writes |= loss == KeyLoss::kEverywhere;
   state.is_excused |= loss == KeyLoss::kUnknown || impl_->context.is_strict(bucket);
