@@ -91,7 +91,8 @@ bool ClusterHarness::settle(size_t node) {
     end_turn(node);
     std::vector<DiskEvent> events;
     if (!stalls_reads) events = disk(node).take_reads();
-    while (disk(node).pending_batches() > 0) events.push_back(disk(node).make_durable());
+    while (node != stalled_node && disk(node).pending_batches() > 0)
+      events.push_back(disk(node).make_durable());
     if (events.empty() && at(node).local_messages.empty()) return progressed;
     for (DiskEvent& event : events) deliver(node, std::move(event));
     while (deliver_local(node)) {

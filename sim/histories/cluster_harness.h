@@ -84,6 +84,8 @@ class ClusterHarness : public TestCluster {
   std::optional<size_t> paused_node;
   // While this is set, the reads of disks with `async_reads` do not complete.
   bool stalls_reads = false;
+  // The node whose batches do not become durable.
+  std::optional<size_t> stalled_node;
   // Delivers all messages and makes all batches durable, until the cluster is quiescent.
   void settle();
   // Ticks every shard for `ms` milliseconds and settles after each tick.

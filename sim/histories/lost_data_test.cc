@@ -739,6 +739,30 @@ TEST_CASE("D24: a write that replaces a lost element does not confirm its remova
   }
 }
 
+TEST_CASE("H12: an uncommitted write does not hide a reverted record from a read") {
+  Sites c("aaa");
+  c.create_database(/*quorum=*/2);
+  const size_t home = home_of(c, "key");
+  c.redis(0, "SET key reverted");
+  c.run_for(3'000);
+  const MemoryDisk::Records reverted = entries_of(c, home, "key");
+  c.redis(0, "SET key current");
+  c.run_for(3'000);
+  tamper(c, home, "key", reverted);
+  c.run_for(20'000);
+  c.redis(home, "SET {key}neighbor 1");
+  c.stalled_node = home;
+  std::vector<ClientId> clients;
+  for (const char* command : {"SET key current", "GET key", "GET key"}) {
+    clients.push_back(c.submit(home, Sites::redis_request(command)));
+    c.settle();
+  }
+  c.stalled_node.reset();
+  c.run_for(1'000);
+  for (const ClientId client : {clients[1], clients[2]})
+    CHECK(c.reply(client)->value == "$7\r\ncurrent\r\n");
+}
+
 TEST_CASE("H12: a key fails while its home has a deleted member, until a scrub removes it") {
   Sites c("aaa");
   c.create_database(/*quorum=*/2);

@@ -351,6 +351,8 @@ TaskStatus KeyComparer::make_copy(KeyTask& task, TaskInput input) {
     // The other owners need about as long for their copies, and a further round would delay them.
     if (!comparison->own)
       comparison->retry_us = next_retry_us(comparison->since_us, turn.env.clock.monotonic_us());
+    if (vnode.uncommitted.has_entries_of(task.bucket, task.key))
+      vnode.uncommitted.newest_group()->is_compared = true;
     comparison->own = std::move(copy);
     comparison->own
         ? count_votes(*comparison)

@@ -42,6 +42,13 @@ bool has_uncommitted_renewal(const SharedState& vnode, BucketId bucket, std::str
          vnode.uncommitted.has_entries_of(bucket, key);
 }
 
+// A comparison includes uncommitted changes, which may have replaced a damaged record. It then says
+// nothing about the durable entries, which a read would load (H12).
+bool has_uncommitted_comparison(const SharedState& vnode, const KeyRead& read) {
+  return read.quorums.is_covered &&
+         vnode.uncommitted.any_group([](const CommitGroup& group) { return group.is_compared; });
+}
+
 }  // namespace
 
 // The function is re-entered after each disk read. It then skips steps 1 and 2.
@@ -109,7 +116,8 @@ bool Reader::try_admit(KeyRead& read, bool may_wait) {
     return false;
   }
   // The last deltas of the failed home may have been deferred until now (H10).
-  if (may_wait && read.home_role >= HomeRole::kFallback &&
+  if (may_wait &&
+      (read.home_role >= HomeRole::kFallback || has_uncommitted_comparison(vnode, read)) &&
       vnode.uncommitted.has_entries_of(read.bucket, read.key)) {
     vnode.uncommitted.newest_group()->deferred_reads.push_back(std::move(read));
     return false;

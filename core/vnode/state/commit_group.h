@@ -126,6 +126,7 @@ struct CommitGroup {
   uint64_t expanded_bytes = 0;         // bytes charged to the shard's ExpansionBudget
   bool resumes_scans = false;          // garbage collection resumes once the batch is durable
   bool stores_clock = false;           // the batch must bring the clock rows up to date
+  bool is_compared = false;            // a comparison has seen changes up to this batch (H12)
   bool is_spill = false;               // the batch writes the journaled records as rows (D20)
   bool erases_vnode = false;           // the batch erases the whole vnode
   bool record_changed = false;         // the batch must include the vnode's state record
@@ -133,7 +134,8 @@ struct CommitGroup {
                snapshot_clock, changes, waiters, acks, delayed_replies, deferred_reads,
                suspended_tasks, next_tasks, deferred_messages, home_probes, deltas, stored_results,
                logged_keys, status, unstripped_contexts, lowest_hlc, highest_hlc, hlc_upper_bound,
-               expanded_bytes, resumes_scans, stores_clock, is_spill, erases_vnode, record_changed)
+               expanded_bytes, resumes_scans, stores_clock, is_compared, is_spill, erases_vnode,
+               record_changed)
 };
 
 }  // namespace vordb::vnode
