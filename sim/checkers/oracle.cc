@@ -93,7 +93,8 @@ struct OracleDispatcher::Impl {
   void record_excuses(const Call& call) {
     const OracleContext::KeyLossState loss = context.loss_of(call.bucket, call.key);
     if (call.is_mutation()) return;
-    if (call.is_audit && (loss.is_excused || loss.has_lost_writes))
+    if (call.is_audit && !context.is_strict(call.bucket) &&
+        (loss.is_excused || loss.has_lost_writes))
       context.findings.record_excuse(Property::kFinalNoLostWrites);
     if (!loss.is_excused) return;
     context.findings.record_excuse(context.is_strict(call.bucket) ? Property::kQuorumReadYourWrites
