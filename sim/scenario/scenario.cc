@@ -205,6 +205,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "kill",
                                                  "large-values",
                                                  "lost-counters",
+                                                 "lost-elements",
                                                  "lost-records",
                                                  "membership-churn",
                                                  "one-node-crashes",

@@ -84,8 +84,9 @@ TEST_CASE("swarm: no request waits for a timer while nothing fails" * doctest::t
   check_passes("--jobs 2" + fresh_seeds(0, 10), "healthy");
 }
 
-TEST_CASE("swarm: counters survive lost records" * doctest::test_suite("long")) {
-  check_passes("--jobs 2 --seeds 1..20", "lost-counters");
+TEST_CASE("swarm: counters and sets survive lost records" * doctest::test_suite("long")) {
+  for (const char* scenario : {"lost-counters", "lost-elements"})
+    check_passes("--jobs 2 --seeds 1..20", scenario);
 }
 
 TEST_CASE("swarm: the Redis scenarios pass" * doctest::test_suite("long")) {
