@@ -29,6 +29,16 @@ bool is_majority(OwnerMask mask, const OwnerSets& sets) {
   return 2 * std::popcount(mask & owners) > std::popcount(owners);
 }
 
+// A sender usually declines a push because it is too large. The missing data is then in flight as
+// deltas, so an early retry finds less to do.
+void expedite_retry(QuorumState& quorum, const Turn& turn) {
+  if (quorum.stage != Stage::kWritingBack && quorum.stage != Stage::kRepairingOwner) return;
+  quorum.push.is_declined = true;
+  const uint64_t delay_us = retry_delay_us(/*round=*/-1, turn)
+                            << std::min<int>(quorum.retry_round, 8);
+  quorum.retry_us = std::min(quorum.retry_us, turn.env.clock.monotonic_us() + delay_us);
+}
+
 }  // namespace
 
 ClientError replicas_differ() {
@@ -159,6 +169,7 @@ void Repairer::push_entries(OpId op) {
     }
     if (!push.targets.empty()) turn.outbox.push_back(to_owner(sender, push, turn));
   }
+  quorum.push.is_declined = false;
   quorum.retry_us = turn.env.clock.monotonic_us() + retry_delay_us(quorum.retry_round, turn);
 }
 
@@ -201,8 +212,8 @@ void Repairer::check_push_acks(OpId op) {
 // the read. Without responders, as in the write-back after a mutation, there is no read to repeat.
 void Repairer::retry_push(OpId op) {
   QuorumState& quorum = quorum_of(op);
-  if (quorum.reads.responders == 0 ||
-      (quorum.retry_round % 2 != 0 && !turn.env.buggify(CoordinatorFaultPoint::kRepeatQuorumRead)))
+  if (quorum.reads.responders == 0 || (quorum.retry_round % 2 != 0 && !quorum.push.is_declined &&
+                                       !turn.env.buggify(CoordinatorFaultPoint::kRepeatQuorumRead)))
     return push_entries(op);
   // The mutation has not been sent yet, so another owner may execute it instead.
   if (quorum.stage == Stage::kRepairingOwner)
@@ -241,15 +252,17 @@ void Repairer::handle_ack(KeyAck ack) {
   shared.concurrency.record_response(ack.node, turn);
   shared.transfers.record_ack(ack.op, node_or_self(ack.node, turn), turn);
   RequestState* pending = shared.requests.find(ack.op);
-  // A rejection other than a conflict (handle_conflict()) counts as a loss: the stage is retried.
-  if (!pending || !pending->quorum || (ack.is_rejected && !ack.is_conflict) ||
-      turn.env.buggify(CoordinatorFaultPoint::kIgnoreAck))
-    return;
+  if (!pending || !pending->quorum || turn.env.buggify(CoordinatorFaultPoint::kIgnoreAck)) return;
   QuorumState& quorum = *pending->quorum;
   const OwnerSets& sets = quorum.sets;
   const OwnerMask bit = sets.bit(node_or_self(ack.node, turn)) & sets.members;
   if (bit == 0) return;
   const OwnerMask source = sets.bit(node_or_self(ack.source, turn));
+  // A rejection other than a conflict (handle_conflict()) counts as a loss: the stage is retried.
+  if (ack.is_rejected && !ack.is_conflict) {
+    if ((bit & source & quorum.push.senders) != 0) expedite_retry(quorum, turn);
+    return;
+  }
   if (ack.is_unverified && quorum.reads.is_checking_removal()) quorum.reads.copies |= bit;
   if (ack.is_conflict) return handle_conflict(ack.op, bit, source);
   switch (quorum.stage) {

@@ -83,7 +83,8 @@ void Retrier::check_deadlines() {
   shared.requests.for_each([&](OpId op, const RequestState& pending) {
     uint64_t transfer_us = 0;  // postpones the retry of a request for a large value
     if (pending.reserved_bytes != 0) {
-      transfer_us = std::min(now_us, transfer_delay_us(pending, turn));
+      if (!pending.quorum->push.is_declined)
+        transfer_us = std::min(now_us, transfer_delay_us(pending, turn));
       if (is_transfer_blocked(pending, shared.concurrency, turn)) blocked.push_back(op);
     }
     if (pending.part) {  // one partition of a key listing, which has no deadline of its own

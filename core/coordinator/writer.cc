@@ -418,7 +418,7 @@ void Writer::send_mutation(OpId op) {
                    quorum.stage == Stage::kRepairingOwner,
                "a state-dependent mutation must follow its read (C16)");
   quorum.stage = Stage::kMutating;
-  quorum.write->ignore_acks = false;
+  quorum.write->ignore_acks = quorum.push.is_declined = false;
   quorum.push.entry_holders = quorum.write->mutation_holders = 0;
   pending.partition_version = quorum.write->mutation.partition_version =
       quorum.sets.partition_version;

@@ -1,5 +1,5 @@
-// The work of commands with expensive reads, and of key listings, which have to read the values
-// between the keys.
+// The work of commands with expensive reads, of large repairs, and of key listings, which have to
+// read the values between the keys.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -15,6 +15,54 @@
 namespace vordb::sim::read_cost_test {
 
 using namespace sites_harness;  // NOLINT(google-build-using-namespace)
+
+// The steps of a deletion share entries, so a push of one element includes all that a target lacks.
+TEST_CASE("D3: requests do not wait for a push of a large deletion") {
+  for (const std::string state : {"healthy", "stale", "down", "read"}) {
+    CAPTURE(state);
+    Sites c("");
+    c.options.sync_interval_ms = 5'000;
+    c.options.max_bytes_in_flight = 1 << 20;
+    for (const char site : {'a', 'a', 'a'}) c.add(site);
+    c.run_for(20'000);
+    c.create_bucket({"strict", BucketType::kOrswot, 0, 3, 2, 2});
+    ClientRequest request = make_request(Operation::kSetAdd, "set", "strict");
+    for (int i = 0; i < 3000; ++i) {
+      request.elements.push_back(std::to_string(i));
+      if (request.elements.size() < 1000) continue;
+      REQUIRE(c.succeeds(0, request));
+      request.elements.clear();
+    }
+    c.run_for(10'000);
+    if (state == "down") c.stop(2);
+    c.run_for(20'000);
+    c.link_filter = [&](size_t from, size_t to, const pb::PeerMessage& m) {
+      return (state == "stale" && to == 2 && carries_data(m)) ||
+             (state == "read" && to != 0 && (carries_data(m) || from != 0));
+    };
+    c.sent_messages.clear();
+    request.operation = Operation::kDelete;
+    request.w = state == "read" ? 1 : 0;
+    REQUIRE(c.succeeds(0, request));
+    request =
+        make_request(state == "read" ? Operation::kGet : Operation::kSetRemove, "set", "strict");
+    if (state != "read") request.elements = {"1"};
+    const auto withheld = c.sent_messages;
+    const ClientId client = c.submit(0, request);
+    c.settle();
+    if (state == "read") {
+      REQUIRE_FALSE(c.reply(client));
+      c.link_filter = nullptr;
+      for (const auto& sent : withheld) {
+        pb::PeerMessage message;
+        if (message.ParseFromString(sent.bytes) && message.has_delta()) c.inject(sent.to, message);
+      }
+    }
+    c.run_for(2 * kTickMs);
+    REQUIRE(c.reply(client));
+    CHECK(c.reply(client)->kind != ClientReply::Kind::kError);
+  }
+}
 
 TEST_CASE("O7: an insertion between two pages does not displace the end of a whole key") {
   const std::string padding(100'000, 'v');

@@ -203,6 +203,7 @@ const std::vector<std::string>& registered_scenarios() {
                                                  "hot-key",
                                                  "job-queue",
                                                  "kill",
+                                                 "large-set",
                                                  "large-values",
                                                  "lost-counters",
                                                  "lost-elements",

@@ -83,7 +83,8 @@ struct PushProgress {
   // For each owner in `sets.nodes`, the senders whose pushes it has acknowledged. An owner is up to
   // date once it has acknowledged all senders.
   std::vector<OwnerMask> acked_senders;
-  VORDB_FIELDS(PushProgress, subkeys, senders, entry_holders, acked_senders)
+  bool is_declined = false;  // a sender has rejected the latest request, so no data is in flight
+  VORDB_FIELDS(PushProgress, subkeys, senders, entry_holders, acked_senders, is_declined)
 };
 
 // The state that only a client's read has (reader.h). All zero for a mutation.

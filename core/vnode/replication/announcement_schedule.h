@@ -34,9 +34,10 @@ class AnnouncementSchedule {
   // Returns and clears the scheduled peer; 0 if there is none.
   NodeNumber take_ack_peer() { return std::exchange(ack_peer_, 0); }
 
-  // Rate-limits requests for a peer's announcement. Returns true at most once per peer between
-  // calls of begin_interval().
+  // Rate-limits requests for a peer's announcement. Returns true at most once per peer, until
+  // its announcement arrives or the next interval begins.
   bool try_request(NodeNumber peer) { return requested_peers_.insert(peer).second; }
+  void end_request(NodeNumber peer) { requested_peers_.erase(peer); }
   void begin_interval() { requested_peers_.clear(); }
 
  private:

@@ -98,6 +98,10 @@ void Announcer::announce_to_all() {
   announce(vnode.roles.peers, /*request_reply=*/true);
 }
 
+void Announcer::request_announcement(NodeNumber peer) {
+  if (state_.announcements_.try_request(peer)) announce({&peer, 1}, /*request_reply=*/true);
+}
+
 std::optional<Announcer::PeerUpdate> Announcer::receive(const pb::PeerMessage& message,
                                                         const crdt::ReplicaId& from) {
   const pb::Announcement& announcement = message.announcement();
@@ -118,6 +122,7 @@ std::optional<Announcer::PeerUpdate> Announcer::receive(const pb::PeerMessage& m
   // The peer's garbage collection waits for this time, and announced timestamps can reach it only
   // if the persisted bound on them does.
   turn.hlc_upper_bound.request(Hlc{announcement.requested_stable_hlc()});
+  state_.announcements_.end_request(from.node);
   if (announcement.wants_reply()) announce({&from.node, 1}, /*request_reply=*/false);
   const PeerView* previous = vnode.peers.find(from.node);
   update.is_first = contains(vnode.roles.site_peers, from.node)
@@ -147,7 +152,7 @@ bool Announcer::try_apply_heartbeat(NodeNumber from, const VnodeHeartbeat& heart
   const PeerView* peer = vnode.peers.find(from);
   if (!peer || peer->content_hash != heartbeat.content_hash) {
     // The peer's announcement was lost or is still in flight.
-    if (state_.announcements_.try_request(from)) announce({&from, 1}, /*request_reply=*/true);
+    request_announcement(from);
     return false;
   }
   if (is_retired(peer->replica, vnode.status.fence, turn.configuration)) return false;

@@ -37,6 +37,8 @@ class Announcer : Component {
   void announce_if_urgent();
   // Announces to all peers and requests their announcements.
   void announce_to_all();
+  // Requests the peer's announcement, unless a request of this sync interval is unanswered.
+  void request_announcement(NodeNumber peer);
   // Asks `source` for the next batch of mutations that this vnode has missed (catch_up.h).
   void request_catch_up(NodeNumber source) {
     announce({&source, 1}, /*request_reply=*/false, /*request_catch_up=*/true);

@@ -15,6 +15,7 @@
 #include "core/storage/codec.h"
 #include "core/vnode/common/group_committer.h"
 #include "core/vnode/replication/ack_sender.h"
+#include "core/vnode/replication/announcer.h"
 #include "core/vnode/replication/causal_delta_reader.h"
 #include "core/vnode/replication/gossip.h"
 #include "core/vnode/replication/key_update.h"
@@ -250,6 +251,9 @@ void DeltaSender::begin_push(KeyPush push) {
   if (by_dot && only_self) {
     return AckSender(*this, state_).send_ack(waiter, /*is_rejected=*/!vnode.roles.is_serving());
   }
+  // A failed target would add its whole backlog. It remains in the retries, until it is the last.
+  const auto is_suspected = [&](NodeNumber node) { return contains(turn.suspected_peers, node); };
+  if (!std::ranges::all_of(push.targets, is_suspected)) std::erase_if(push.targets, is_suspected);
   std::vector<NodeNumber> others = push.targets;
   std::erase(others, vnode.self.node);
   const CausalDelta::Bounds bounds = CausalDeltaReader(*this, state_).begin(others);
@@ -310,8 +314,25 @@ void DeltaSender::collect_and_send(CollectTask& task, ReadResult* read_result) {
     Gossip(*this, state_).finish(*round, task.causal_delta, status->ok());
   } else if (const auto* delta = std::get_if<DeltaWithDependencies>(&task.purpose)) {
     if (status->ok()) finish_delta_with_dependencies(*delta, task.causal_delta);
+  } else if (absl::IsResourceExhausted(*status)) {
+    reduce_push(std::get<KeyPush>(task.purpose));
   } else {
     finish_push(std::get<KeyPush>(task.purpose), task.causal_delta, status->ok());
+  }
+}
+
+// A causal delta includes what any target lacked in its last announcement. One stale target must
+// not block the others, and a new announcement may leave little for the coordinator's retry.
+void DeltaSender::reduce_push(const KeyPush& push) {
+  if (push.targets.size() == 1) {
+    if (contains(vnode.roles.peers, push.targets[0]))
+      Announcer(*this, state_).request_announcement(push.targets[0]);
+    return finish_push(push, {}, /*ok=*/false);
+  }
+  for (const NodeNumber target : push.targets) {
+    KeyPush single = push;
+    single.targets = {target};
+    begin_push(std::move(single));
   }
 }
 

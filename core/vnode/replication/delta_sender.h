@@ -42,6 +42,8 @@ class DeltaSender : Component {
                                       const CausalDelta& causal_delta);
   // `ok` is false after a read error.
   void finish_push(const KeyPush& push, const CausalDelta& causal_delta, bool ok);
+  // Handles a push that was abandoned because of its size.
+  void reduce_push(const KeyPush& push);
   // Returns the coordinator that waits for the other owners to acknowledge `delta`, if any.
   std::optional<Origin> ack_recipient_of(const Delta& delta) const;
   // Begins collecting the mutations that `deltas` depend on, to send them in the same message.

@@ -77,7 +77,8 @@ TEST_CASE("swarm: fresh seeds of the cluster scenarios pass" * doctest::test_sui
 }
 
 TEST_CASE("swarm: fresh seeds of the chaos scenarios pass" * doctest::test_suite("long")) {
-  check_fresh_seeds(48, {"everything", "kill", "partition-delay", "combined", "permanent-faults"});
+  check_fresh_seeds(
+      48, {"everything", "kill", "partition-delay", "combined", "permanent-faults", "large-set"});
 }
 
 TEST_CASE("swarm: no request waits for a timer while nothing fails" * doctest::test_suite("long")) {
