@@ -417,6 +417,12 @@ void Writer::send_mutation(OpId op) {
   VORDB_ASSERT(!quorum.write->needs_read || quorum.stage == Stage::kReadingQuorum ||
                    quorum.stage == Stage::kRepairingOwner,
                "a state-dependent mutation must follow its read (C16)");
+  // A reservation for the read alone would block large reads until a deletion is fully replicated.
+  if (quorum.write->needs_read &&
+      payload_bytes(quorum.write->mutation) <= max_unreserved_bytes(turn)) {
+    shared.transfers.release(pending);
+    pending.transfer_bytes = 0;
+  }
   quorum.stage = Stage::kMutating;
   quorum.write->ignore_acks = quorum.push.is_declined = false;
   quorum.push.entry_holders = quorum.write->mutation_holders = 0;

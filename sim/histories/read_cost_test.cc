@@ -64,6 +64,31 @@ TEST_CASE("D3: requests do not wait for a push of a large deletion") {
   }
 }
 
+TEST_CASE("I8: a deletion does not keep the byte reservation of its read") {
+  Sites c("");
+  c.options.max_bytes_in_flight = 100'000;
+  for (const char site : {'a', 'a', 'a'}) c.add(site);
+  c.run_for(20'000);
+  c.create_bucket({"strict", BucketType::kOrswot, 0, 3, 2, 2});
+  ClientRequest request = make_request(Operation::kSetAdd, "", "strict");
+  for (int i = 0; i < 1000; ++i) request.elements.push_back(std::to_string(i));
+  for (int key = 0; key < 4; ++key) {
+    request.key = std::to_string(key);
+    REQUIRE(c.succeeds(0, request));
+  }
+  c.run_for(10'000);
+  c.link_filter = [](size_t, size_t to, const pb::PeerMessage& m) {
+    return to == 2 && carries_data(m);
+  };
+  REQUIRE(c.succeeds(0, make_request(Operation::kDelete, "0", "strict")));
+  for (const char* key : {"1", "2", "3"}) {
+    const ClientId client = c.submit(0, make_request(Operation::kGet, key, "strict"));
+    c.settle();
+    REQUIRE(c.reply(client));
+    CHECK(c.reply(client)->items.size() == 1000);
+  }
+}
+
 TEST_CASE("O7: an insertion between two pages does not displace the end of a whole key") {
   const std::string padding(100'000, 'v');
   const auto read_in_two_pages = [&](const std::string& add, const std::string& insert,
