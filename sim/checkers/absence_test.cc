@@ -31,10 +31,11 @@ ClientRequest deletion_in(const char* bucket) {
   return request;
 }
 
-// Three nodes with overlapping read and write quorums.
+// Three nodes, whose clients use overlapping read and write quorums.
 struct StrictCluster {
-  StrictCluster() {
-    harness.options.default_write_quorum = harness.options.default_read_quorum = 2;
+  explicit StrictCluster(uint8_t default_read_quorum = 2) {
+    harness.options.default_write_quorum = 2;
+    harness.options.default_read_quorum = default_read_quorum;
     for (int i = 0; i < 3; ++i) harness.add_node();
     harness.run_for(20'000);
   }
@@ -57,6 +58,7 @@ struct StrictCluster {
     harness.drop_filter = [&](const pb::PeerMessage& message) {
       return message.from_node() == harness.number(0);
     };
+    request.r = 2;
     const ClientId client = harness.submit(1, std::move(request));
     harness.run_for(1'000);  // the first attempt may omit a reachable node
     return harness.reply(client);
@@ -68,17 +70,17 @@ struct StrictCluster {
 }  // namespace
 
 TEST_CASE("absence: an acknowledged removal covers elements that its owner had already removed") {
-  StrictCluster cluster;
+  uint8_t read_quorum = 2;
+  bool is_deletion = false;
+  SUBCASE("after a quorum read") {}
+  SUBCASE("without that read") { read_quorum = 1; }
+  SUBCASE("as a deletion") { is_deletion = true; }
+  StrictCluster cluster(read_quorum);
   cluster.write(0, make_request(Operation::kSetAdd, {"a", "b"}));
   cluster.harness.run_for(2'000);
-  ClientRequest removal = make_request(Operation::kSetRemove, {"a", "b"});
-  SUBCASE("after a quorum read") {}
-  SUBCASE("with a context, which replaces that read") {
-    removal.context = cluster.harness.execute(0, make_request(Operation::kSetMembers))->context;
-  }
-  SUBCASE("as a deletion") { removal = deletion_in("__default_set__"); }
   cluster.write_unreplicated(make_request(Operation::kSetRemove, {"a"}));
-  cluster.write(0, removal);
+  cluster.write(0, is_deletion ? deletion_in("__default_set__")
+                               : make_request(Operation::kSetRemove, {"a", "b"}));
   const ClientReply* members = cluster.read_from_others(make_request(Operation::kSetMembers));
   REQUIRE(members != nullptr);
   CHECK(members->items.empty());
