@@ -2,6 +2,7 @@
 #include "core/types/data_type.h"
 
 #include <algorithm>
+#include <map>
 
 #include "core/base/sort_unique.h"
 #include "core/cluster/config/ring.h"
@@ -38,9 +39,10 @@ MemberPlan DataType::plan_members(const Selection& selection, const MemberContex
         {selection.begin, std::string(layout_.members_end),
          selection.scan == MemberScan::kPage ? selection.limit : context.step_entries});
   }
-  for (const std::string& subkey : selection.members) {
+  // The last fetch runs first. In ascending order, no loaded entry has to move for a later one.
+  for (auto subkey = selection.members.rbegin(); subkey != selection.members.rend(); ++subkey) {
     // A selected entry of the header needs no fetch if the header is loaded.
-    if (!context.header || crdt::is_member(subkey)) plan.fetches.push_back({subkey});
+    if (!context.header || crdt::is_member(*subkey)) plan.fetches.push_back({*subkey});
   }
   return plan;
 }
@@ -63,7 +65,23 @@ LoadPlan DataType::plan_replace(std::vector<std::string> subkeys) const {
 
 Edit DataType::replace(KeyState& state, Replacements&& entries) const {
   Edit edit;
-  for (auto& [subkey, entry] : entries) edit.replace(state, std::string(subkey), std::move(entry));
+  if (entries.size() <= 2) {
+    for (auto& [subkey, entry] : entries)
+      edit.replace(state, std::string(subkey), std::move(entry));
+    return edit;
+  }
+  // A repair can carry a whole set, for which single insertions and removals take quadratic time.
+  std::map<std::string_view, SharedEntry> merged;
+  for (const KeyEntry& e : state.entries) merged.emplace_hint(merged.end(), e.subkey, e.entry);
+  for (auto& [subkey, entry] : entries) {
+    const auto after = std::make_shared<const crdt::Entry>(std::move(entry));
+    edit.changes.push_back({std::string(subkey), std::exchange(merged[subkey], after), after});
+  }
+  decltype(state.entries) result;
+  for (auto& [subkey, entry] : merged) {
+    if (!entry->is_empty()) result.push_back({std::string(subkey), std::move(entry)});
+  }
+  state.entries = std::move(result);
   return edit;
 }
 
