@@ -68,7 +68,8 @@ TEST_CASE("shrink: produces a much smaller recording with the same violation" *
   CHECK(json["replay"] == "vordb-sim replay " + small + " --verbose");
   CHECK(json["load_events"] < json["events"]["after"]);
   const auto timeline = json["timeline"].get<std::vector<std::string>>();
-  REQUIRE(timeline.size() == json["timeline_lines"]);
+  // A single partition can cause more connection events than a summary shows.
+  REQUIRE(timeline.size() == std::min<size_t>(json["timeline_lines"].get<size_t>(), 24));
   CHECK(timeline.back().find("VIOLATED response_within_deadline") != std::string::npos);
   CHECK(std::ranges::any_of(
       timeline, [](const std::string& line) { return line.find("fault ") != std::string::npos; }));
