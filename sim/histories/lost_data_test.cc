@@ -595,10 +595,7 @@ TEST_CASE("D24: an owner that has lost a counter does not execute the next updat
     const bool has_token = test.first, is_slow = test.second;
     for (size_t victim = 0; victim < 3; ++victim) {
       INFO("token ", has_token, ", slow ", is_slow, ", victim ", victim);
-      Sites c("");
-      c.options.cache_bytes = 0;
-      for (const char site : {'a', 'a', 'a'}) c.add(site);
-      c.run_for(20'000);
+      Sites c("aaa", [](NodeOptions& o) { o.cache_bytes = 0; });
       c.create_bucket({"strict", BucketType::kPnCounter, 0, 3, 2, 2});
       ClientRequest increment = make_request(Operation::kCounterIncrement, "counter", "strict");
       increment.amount = 5;
@@ -632,10 +629,7 @@ TEST_CASE("D24: a mutation does not build on a record that is lost after the quo
     CAPTURE(name);
     int losses = 0;
     for (size_t coordinator = 0; coordinator < 3; ++coordinator) {
-      Sites c("");
-      c.options.cache_bytes = 0;
-      for (const char site : {'a', 'a', 'a'}) c.add(site);
-      c.run_for(20'000);
+      Sites c("aaa", [](NodeOptions& o) { o.cache_bytes = 0; });
       c.create_bucket({"strict", type, 0, 3, 2, 2});
       // With idempotency keys, the same owner executes both mutations (D17).
       const auto mutation = [](Operation operation, const char* token) {
@@ -673,10 +667,7 @@ TEST_CASE("D24: a mutation does not build on a large key that is damaged after t
     CAPTURE(is_set);
     int losses = 0;
     for (size_t coordinator = 0; coordinator < 3; ++coordinator) {
-      Sites c("");
-      c.options.cache_bytes = 0;
-      for (const char site : {'a', 'a', 'a'}) c.add(site);
-      c.run_for(20'000);
+      Sites c("aaa", [](NodeOptions& o) { o.cache_bytes = 0; });
       c.create_bucket(
           {"strict", is_set ? BucketType::kOrswot : BucketType::kPnCounter, 0, 3, 2, 2});
       // The deletion of the set takes three steps, and the totals of the counter exceed 2^64.
@@ -780,10 +771,7 @@ TEST_CASE("H12: a key fails while its home has a deleted member, until a scrub r
 }
 
 TEST_CASE("H12: a lagging owner delays a read by only a part of a short timeout") {
-  Sites c("");
-  c.options.read_quorum_timeout_ms = 400;
-  for (const char site : {'a', 'a'}) c.add(site);
-  c.run_for(20'000);
+  Sites c("aa", [](NodeOptions& o) { o.read_quorum_timeout_ms = 400; });
   c.create_bucket({.name = "redis-0",
                    .type = BucketType::kRedis,
                    .replication_n = 3,

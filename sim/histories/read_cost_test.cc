@@ -16,15 +16,14 @@ namespace vordb::sim::read_cost_test {
 
 using namespace sites_harness;  // NOLINT(google-build-using-namespace)
 
-// The steps of a deletion share entries, so a push of one element includes all that a target lacks.
+// The steps of a deletion share entries, so a push of one element includes all unannounced steps.
 TEST_CASE("D3: requests do not wait for a push of a large deletion") {
   for (const std::string state : {"healthy", "stale", "down", "read"}) {
     CAPTURE(state);
-    Sites c("");
-    c.options.sync_interval_ms = 5'000;
-    c.options.max_bytes_in_flight = 1 << 20;
-    for (const char site : {'a', 'a', 'a'}) c.add(site);
-    c.run_for(20'000);
+    Sites c("aaa", [](NodeOptions& o) {
+      o.sync_interval_ms = 5'000;
+      o.max_bytes_in_flight = 1 << 20;
+    });
     c.create_bucket({"strict", BucketType::kOrswot, 0, 3, 2, 2});
     ClientRequest request = make_request(Operation::kSetAdd, "set", "strict");
     for (int i = 0; i < 3000; ++i) {
@@ -65,10 +64,7 @@ TEST_CASE("D3: requests do not wait for a push of a large deletion") {
 }
 
 TEST_CASE("I8: a deletion does not keep the byte reservation of its read") {
-  Sites c("");
-  c.options.max_bytes_in_flight = 100'000;
-  for (const char site : {'a', 'a', 'a'}) c.add(site);
-  c.run_for(20'000);
+  Sites c("aaa", [](NodeOptions& o) { o.max_bytes_in_flight = 100'000; });
   c.create_bucket({"strict", BucketType::kOrswot, 0, 3, 2, 2});
   ClientRequest request = make_request(Operation::kSetAdd, "", "strict");
   for (int i = 0; i < 1000; ++i) request.elements.push_back(std::to_string(i));

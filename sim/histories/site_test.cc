@@ -158,10 +158,7 @@ TEST_CASE("D9: a site that has missed a join does not seal the new member's writ
 }
 
 TEST_CASE("H7: a former owner returns the mutations that were waiting for its quorum") {
-  Sites c("");
-  c.options.write_quorum_timeout_ms = 60'000;
-  for (const char site : {'a', 'a', 'a'}) c.add(site);
-  c.run_for(20'000);
+  Sites c("aaa", [](NodeOptions& o) { o.write_quorum_timeout_ms = 60'000; });
   c.create_database(/*quorum=*/2);
   for (int key = 0; key < kKeys; ++key) c.redis(0, "INCR " + std::to_string(key));
   c.drop_filter = [](const pb::PeerMessage& m) { return m.home_status().for_quorum(); };

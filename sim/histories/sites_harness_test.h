@@ -29,7 +29,8 @@ inline ClientRequest make_request(Operation operation, const std::string& key,
 
 struct Sites : ClusterHarness {
   // Each character is a node, and the name of its site.
-  explicit Sites(const std::string& layout) {
+  explicit Sites(const std::string& layout, void (*configure)(NodeOptions&) = nullptr) {
+    if (configure) configure(options);
     for (const char site : layout) add(site);
     run_for(20'000);
   }
