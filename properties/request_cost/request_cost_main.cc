@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "core/base/assert.h"
 #include "core/base/message_arena.h"
@@ -45,7 +46,7 @@ namespace {
 constexpr uint32_t kRequestsPerTurn = 32;
 constexpr uint32_t kKeys = 1000;
 constexpr size_t kValueBytes = 100;
-constexpr char kDatabase[] = "database";
+constexpr char kBucket[] = "database";
 // Simulated time for the nodes to bootstrap the cluster and exchange their initial state.
 constexpr uint64_t kWarmUpMs = 60'000;
 
@@ -168,13 +169,42 @@ class Cluster {
     run_until_idle();
   }
 
-  // On three nodes, two thirds of the Redis commands are then forwarded to the home of their key.
-  void create_database() {
+  void advance_time(uint64_t ms) {
+    for (; ms > 0; --ms) {
+      now_us_ += 1000;
+      if (nodes_.size() == 1 || now_us_ / 1000 % kTickMs != 0) continue;
+      for (const auto& node : nodes_) run(*node, [](Node& target) { target.tick(); });
+      run_until_idle();
+    }
+  }
+
+  void create_bucket(const char* type) {
     pb::Request request;
-    request.mutable_create_bucket()->mutable_config()->set_name(kDatabase);
-    request.mutable_create_bucket()->mutable_config()->set_type("redis");
+    request.mutable_create_bucket()->mutable_config()->set_name(kBucket);
+    request.mutable_create_bucket()->mutable_config()->set_type(type);
     serve({request.SerializeAsString()}, 1);
     advance_time(5'000);
+  }
+
+  // Creates a set on all three nodes, and deletes it while the third receives no messages.
+  void miss_deletion(uint32_t elements) {
+    create_bucket("orswot");
+    pb::Request request;
+    for (uint32_t i = 1; i <= elements; ++i) {
+      request.mutable_set_add()->add_elements("element-" + std::to_string(i));
+      if (i % 1000 != 0 && i != elements) continue;
+      request.mutable_set_add()->set_bucket(kBucket);
+      request.mutable_set_add()->set_key("set");
+      request.mutable_set_add()->set_w(3);
+      serve({request.SerializeAsString()}, 1);
+      request.Clear();
+    }
+    unreachable_ = nodes_.back().get();
+    request.mutable_delete_()->set_bucket(kBucket);
+    request.mutable_delete_()->set_key("set");
+    serve({request.SerializeAsString()}, 1);
+    advance_time(10'000);
+    unreachable_ = nullptr;
   }
 
   // Makes all later work of the nodes visible to the profiler.
@@ -189,6 +219,7 @@ class Cluster {
     const auto has_address = [&](const auto& node) { return node->address() == address; };
     const auto found = std::find_if(nodes_.begin(), nodes_.end(), has_address);
     if (found == nodes_.end()) return;  // not started yet
+    if (found->get() == unreachable_) return;
     messages_.push_back({found->get(), delivery, std::move(bytes)});
   }
 
@@ -228,17 +259,9 @@ class Cluster {
     }
   }
 
-  void advance_time(uint64_t ms) {
-    for (; ms > 0; --ms) {
-      now_us_ += 1000;
-      if (nodes_.size() == 1 || now_us_ / 1000 % kTickMs != 0) continue;
-      for (const auto& node : nodes_) run(*node, [](Node& target) { target.tick(); });
-      run_until_idle();
-    }
-  }
-
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<Sent> messages_;
+  const Node* unreachable_ = nullptr;
   uint64_t now_us_ = 1;
   bool measured_ = false;
 };
@@ -274,7 +297,7 @@ std::string encode_request(std::string_view operation, uint32_t number) {
   request.set_request_id(number % kKeys);
   if (const std::vector<std::string> words = redis_command(operation, key, number / kKeys);
       !words.empty()) {
-    request.mutable_redis()->set_bucket(kDatabase);
+    request.mutable_redis()->set_bucket(kBucket);
     request.mutable_redis()->set_key(key);
     std::string& commands = *request.mutable_redis()->mutable_commands();
     absl::StrAppend(&commands, "*", words.size(), "\r\n");
@@ -306,6 +329,14 @@ std::vector<std::string> requests_of(std::string_view operation) {
 
 int main(int count, char** arguments) {
   const std::string operation = count >= 2 ? arguments[1] : "";
+  if (uint32_t elements = 0;
+      operation == "repair" && count == 3 && absl::SimpleAtoi(arguments[2], &elements)) {
+    vordb::Cluster cluster(3, 1);
+    cluster.miss_deletion(elements);
+    cluster.begin_measurement();
+    cluster.advance_time(10'000);
+    return 0;
+  }
   const std::string nodes = count >= 3 ? arguments[2] : "1";
   const std::string write_quorum = count >= 4 ? arguments[3] : "1";
   const bool is_redis = !vordb::redis_command(operation, "", 0).empty();
@@ -315,12 +346,14 @@ int main(int count, char** arguments) {
       (write_quorum != "1" && write_quorum != "2")) {
     std::fprintf(stderr,
                  "usage: vordb-request-cost get|put|increment|set_add|GET|SET|SETEX|INCR|HSET|"
-                 "LPUSH|RPOP|ZADD [NODES: 1|3 [W: 1|2]]\n");
+                 "LPUSH|RPOP|ZADD [NODES: 1|3 [W: 1|2]]\n"
+                 "       vordb-request-cost repair ELEMENTS\n");
     return 2;
   }
   const std::vector<std::string> requests = vordb::requests_of(operation);
   vordb::Cluster cluster(nodes == "3" ? 3 : 1, write_quorum == "2" ? 2 : 1);
-  if (is_redis) cluster.create_database();
+  // On three nodes, two thirds of the Redis commands are forwarded to the home of their key.
+  if (is_redis) cluster.create_bucket("redis");
   // Warm up, because the first access to a key costs more than later ones.
   const std::string write = operation == "get" ? "put" : operation == "GET" ? "SET" : operation;
   if (operation == "RPOP")  // no list becomes empty

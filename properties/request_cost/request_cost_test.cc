@@ -25,8 +25,8 @@ constexpr bool kIsRecorded = true;
 constexpr bool kIsRecorded = false;
 #endif
 
-// Returns the instructions per request that vordb-request-cost executes inside `function`.
-double instructions_per_request(const std::string& arguments, const std::string& function) {
+// Returns the instructions that vordb-request-cost executes inside `function`.
+double count_instructions(const std::string& arguments, const std::string& function) {
   const io::TempDir directory;
   const std::string profile = directory.path() + "/profile";
   capture_output("valgrind --tool=callgrind --instr-atstart=no --toggle-collect='" + function +
@@ -35,7 +35,7 @@ double instructions_per_request(const std::string& arguments, const std::string&
   std::smatch found;
   const std::string text = io::read_file(profile);
   REQUIRE(std::regex_search(text, found, std::regex("\ntotals: ([0-9]+)")));
-  return std::stod(found[1]) / kMeasuredRequests;
+  return std::stod(found[1]);
 }
 
 // Each row holds the instructions per request, the measured function and the program's arguments.
@@ -48,7 +48,7 @@ int check_recorded_counts(const char* pattern) {
   int compared = 0;
   while (recorded >> baseline >> function && std::getline(recorded >> std::ws, arguments)) {
     if (!std::regex_match(arguments, std::regex(pattern))) continue;
-    const double measured = instructions_per_request(arguments, function);
+    const double measured = count_instructions(arguments, function) / kMeasuredRequests;
     const std::string label = arguments + " (" + function + ")";
     CHECK_MESSAGE(measured <= baseline * kTolerance,
                   label << " takes " << measured << " instructions, but " << baseline
@@ -80,6 +80,16 @@ TEST_CASE("request cost: no replicated Redis command exceeds its recorded count 
 TEST_CASE("request cost: no replicated queue command exceeds its recorded count by more than 3%" *
           doctest::test_suite("long") * doctest::skip(!kIsRecorded)) {
   CHECK(check_recorded_counts("(LPUSH|RPOP|ZADD) 3") == 3);
+}
+
+TEST_CASE("request cost: repairing the deletion of a set takes almost linear time" *
+          doctest::test_suite("long") * doctest::skip(!kIsRecorded)) {
+  const double idle = count_instructions("repair 1", "on_*_node*");
+  const double growth = (count_instructions("repair 8000", "on_*_node*") - idle) /
+                        (count_instructions("repair 2000", "on_*_node*") - idle);
+  MESSAGE("four times the elements take " << growth << " times the instructions");
+  CHECK(growth > 3);  // otherwise the repair was not measured
+  CHECK(growth < 5);
 }
 
 }  // namespace vordb::properties::request_cost_test
