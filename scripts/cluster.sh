@@ -80,7 +80,10 @@ while [ ${#running[@]} -gt 0 ]; do
   wait -n "${running[@]}" 2>/dev/null || true
   for i in "${!running[@]}"; do
     kill -0 "${running[$i]}" 2>/dev/null && continue
-    echo "node$((i + 1)) has stopped; see $data/n$((i + 1)).log" >&2
+    n=$((i + 1))
+    echo "node$n has stopped; see $data/n$n.log. To restart it, run in another terminal:" >&2
+    echo "  $bin/vordb --node-id node$n --data-dir $data/n$n --http-port $((4000 + n))" \
+      "--tcp-port $((5000 + n)) --redis-port auto" >&2
     unset "running[$i]"
   done
 done
