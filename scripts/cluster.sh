@@ -10,21 +10,27 @@ data=data/cluster
 nodes=3
 pids=()
 
+# A node abandons its shutdown at a second signal. The nodes therefore run in their own sessions, where
+# they get no signals from the terminal, and only this function stops them.
 stop() {
-  trap - EXIT INT TERM
-  echo "stopping"
-  for pid in "${pids[@]}"; do kill -TERM "$pid" 2>/dev/null || true; done
-  wait
+  trap - EXIT
+  trap '' HUP INT TERM
+  echo "stopping" || true # the terminal may be closed
+  kill -CONT "${pids[@]}" 2>/dev/null || true # the user may have paused a node
+  # One at a time, so that all but the last can hand over their home replicas.
+  for pid in "${pids[@]}"; do
+    if kill -TERM "$pid" 2>/dev/null; then wait "$pid" || true; fi
+  done
   exit "${1:-0}"
 }
-trap 'stop 0' INT TERM
+trap 'stop 0' HUP INT TERM
 trap 'stop 1' EXIT
 
 start() {
   local n=$1 seeds=$2
   VORDB_SEED_NODES=$seeds VORDB_SHARDS=1 VORDB_BLOCK_CACHE_SIZE_MB=64 VORDB_CACHE_SIZE_MB=64 \
-    VORDB_REDIS_PORT=auto "$bin/vordb" --node-id "node$n" --data-dir "$data/n$n" --http-port $((4000 + n)) \
-    --tcp-port $((5000 + n)) --cluster-port $((7000 + n)) >>"$data/n$n.log" 2>&1 &
+    VORDB_REDIS_PORT=auto setsid "$bin/vordb" --node-id "node$n" --data-dir "$data/n$n" \
+    --http-port $((4000 + n)) --tcp-port $((5000 + n)) --cluster-port $((7000 + n)) >>"$data/n$n.log" 2>&1 &
   pids+=($!)
 }
 
@@ -82,7 +88,7 @@ while [ ${#running[@]} -gt 0 ]; do
     kill -0 "${running[$i]}" 2>/dev/null && continue
     n=$((i + 1))
     echo "node$n has stopped; see $data/n$n.log. To restart it, run in another terminal:" >&2
-    echo "  $bin/vordb --node-id node$n --data-dir $data/n$n --http-port $((4000 + n))" \
+    echo "  cd ${PWD@Q} && $bin/vordb --node-id node$n --data-dir $data/n$n --http-port $((4000 + n))" \
       "--tcp-port $((5000 + n)) --redis-port auto" >&2
     unset "running[$i]"
   done

@@ -196,7 +196,7 @@ step_redis_applications() {
 
 step_redis_soak() { build release vordb vordb-cli && system_test redis_soak test; }
 
-step_sites() { build release vordb vordb-cli vordb-bench && system_test sites test; }
+step_sites() { build release vordb vordb-cli vordb-bench && system_test sites test && system_test demo test; }
 
 step_console() { build release vordb vordb-cli vordb-bench && system_test console browser; }
 

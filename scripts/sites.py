@@ -139,7 +139,10 @@ def run(programs):
     redis_ports = dict(zip(SITES, filter(is_free, range(6379, 7000))))
     DATA.mkdir(parents=True, exist_ok=True)
     CUT_FILE.write_text("")
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    # No signal may interrupt the shutdown: the nodes are in their own sessions, and would keep running.
+    signals, stopped = [], set()
+    for number in signal.SIGHUP, signal.SIGINT, signal.SIGTERM:
+        signal.signal(number, lambda received, _: signals.append(received))
     wan, nodes, is_announced = Wan(lambda *sites: ROUND_TRIP_MS[frozenset(sites)]), {}, False
     try:
         for number, site in enumerate(SITES):
@@ -148,14 +151,17 @@ def run(programs):
                 wan.add_port(site, port, source=site)
             nodes[site] = start_node(programs, number, site, redis_ports[site])
             wan.site_of_process[nodes[site].pid] = site
-        while any(node.poll() is None for node in nodes.values()):
+        while not signals and len(stopped) < len(nodes):
             time.sleep(0.05)
             wan.isolated = set(CUT_FILE.read_text().split())
+            for site, node in nodes.items():
+                if node.poll() is not None and site not in stopped:
+                    stopped.add(site)
+                    print(f"the node of site {site} has stopped; see {DATA / site}.log", file=sys.stderr)
             if is_announced:
                 continue
-            for site, node in nodes.items():
-                if node.poll() is not None:
-                    sys.exit(f"the node of site {site} has stopped; see {DATA / site}.log")
+            if stopped:
+                sys.exit(1)
             is_announced = (all(is_ready(4001 + number) for number in range(len(SITES))) and
                             all(map(create_database, redis_ports.values())))
             if is_announced:
@@ -164,11 +170,13 @@ def run(programs):
                     print(f"{site} for Redis clients: redis-cli -p {port}")
                 print("web console: http://localhost:4001/console\n"
                       "Try `scripts/sites.py cut eu` and `scripts/sites.py heal`. Ctrl-C stops all nodes.", flush=True)
-    except KeyboardInterrupt:
-        print("stopping")
+        if signal.SIGHUP not in signals:  # otherwise the terminal is closed
+            print("stopping")
     finally:
         CUT_FILE.unlink()
         wan.isolated = set()
+        for node in nodes.values():
+            node.send_signal(signal.SIGCONT)  # the user may have paused it
         for node in nodes.values():
             node.terminate()
             node.wait()

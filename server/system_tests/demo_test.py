@@ -1,0 +1,54 @@
+"""Tests the scripts behind `make cluster` and `make sites`, which need the ports from 4001."""
+
+import contextlib
+import os
+import shutil
+import signal
+import time
+import unittest
+from pathlib import Path
+
+from harness import BIN_DIR, SOURCE_DIR, SystemTest, wait_until
+
+
+class DemoTest(SystemTest):
+    def start(self, script, *arguments):
+        """Runs a copy of the script in its own process group, like a job of an interactive shell."""
+        (self.directory / "scripts").mkdir(exist_ok=True)
+        copy = shutil.copy(SOURCE_DIR / "scripts" / script, self.directory / "scripts")
+        self.output = self.directory / "demo.log"
+        self.output.write_text("")
+        self.addCleanup(lambda: [os.kill(pid, signal.SIGKILL) for pid in self.nodes()])
+        process = self.spawn("demo", copy, *arguments, BIN_DIR, cwd=self.directory, start_new_session=True)
+        wait_until("the nodes are ready", lambda: "web console" in self.output.read_text())
+        return process
+
+    def nodes(self):
+        pids = []
+        for process in Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                if (process / "cwd").readlink().is_relative_to(self.directory) and (process / "exe").readlink().name == "vordb":
+                    pids.append(int(process.name))
+        return sorted(pids)
+
+    def check_signals(self, *command):
+        for signals in [signal.SIGINT], [signal.SIGINT, signal.SIGINT], [signal.SIGHUP]:
+            process = self.start(*command)
+            if signals == [signal.SIGHUP]:
+                os.kill(self.nodes()[-1], signal.SIGSTOP)
+            for number in signals:
+                os.killpg(process.pid, number)
+                time.sleep(0.05)
+            self.assertEqual((process.wait(60), self.nodes()), (0, []), signals)
+            for log in self.directory.glob("data/*/*.log"):
+                self.assertNotIn("abandoning", log.read_text(), signals)
+
+    def test_cluster_stops_all_nodes_gracefully(self):
+        self.check_signals("cluster.sh")
+
+    def test_sites_stop_all_nodes_gracefully(self):
+        self.check_signals("sites.py", "run")
+
+
+if __name__ == "__main__":
+    unittest.main()
