@@ -29,7 +29,7 @@ trap 'stop 1' EXIT
 start() {
   local n=$1 seeds=$2
   VORDB_SEED_NODES=$seeds VORDB_SHARDS=1 VORDB_BLOCK_CACHE_SIZE_MB=64 VORDB_CACHE_SIZE_MB=64 \
-    VORDB_REDIS_PORT=auto setsid "$bin/vordb" --node-id "node$n" --data-dir "$data/n$n" \
+    VORDB_REDIS_PORT=${redis_ports[n - 1]} setsid "$bin/vordb" --node-id "node$n" --data-dir "$data/n$n" \
     --http-port $((4000 + n)) --tcp-port $((5000 + n)) --cluster-port $((7000 + n)) >>"$data/n$n.log" 2>&1 &
   pids+=($!)
 }
@@ -53,30 +53,39 @@ await() {
   exit 1
 }
 
+is_in_use() { (: <"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
+
 # await would mistake another node on the same port for the one that it waits for.
 for port in $(seq 4001 $((4000 + nodes))); do
-  if (: <"/dev/tcp/127.0.0.1/$port") 2>/dev/null; then
+  if is_in_use "$port"; then
     echo "port $port is in use; stop the other process, such as an earlier 'make run' or 'make cluster'" >&2
     exit 1
   fi
 done
 
-mkdir -p "$data"
-# The first node bootstraps the cluster and the others join it. Membership persists across restarts.
-start 1 ""
-await 1
-for n in $(seq 2 $nodes); do
-  start "$n" "node1@127.0.0.1:7001"
-  await "$n"
+# With `auto`, the ports would depend on the order in which the nodes start.
+redis_ports=()
+for ((port = 6379; ${#redis_ports[@]} < nodes; port++)); do
+  is_in_use "$port" || redis_ports+=("$port")
 done
+
+mkdir -p "$data"
+# The first node bootstraps the cluster and the others join it in turn. Existing members start together,
+# because each would wait for the others.
+seeds=""
+for n in $(seq $nodes); do
+  start "$n" "$seeds"
+  [ -d "$data/n$((n + 1))" ] || await "$n"
+  seeds=node1@127.0.0.1:7001
+done
+for n in $(seq $nodes); do await "$n"; done
 # Until handoff ends, some partitions have fewer replicas than a quorum needs.
 "$bin/vordb-cli" --http-port 4001 cluster handoff --watch >/dev/null
 "$bin/vordb-cli" --http-port 4001 cluster members
 echo
 echo "ready: HTTP on localhost:4001, 4002 and 4003. Ctrl-C stops all nodes."
 for n in $(seq $nodes); do
-  "$bin/vordb-cli" --http-port $((4000 + n)) --json status |
-    sed -n "s/.*\"redis_port\":\([0-9]*\).*/node$n for Redis clients: redis-cli -p \1/p"
+  echo "node$n for Redis clients: redis-cli -p ${redis_ports[n - 1]}"
 done
 echo "web console: http://localhost:4001/console"
 
@@ -87,9 +96,9 @@ while [ ${#running[@]} -gt 0 ]; do
   for i in "${!running[@]}"; do
     kill -0 "${running[$i]}" 2>/dev/null && continue
     n=$((i + 1))
-    echo "node$n has stopped; see $data/n$n.log. To restart it, run in another terminal:" >&2
+    echo "node$n has stopped; see $data/n$n.log. To restart it, run this in another terminal, and stop it there:" >&2
     echo "  cd ${PWD@Q} && $bin/vordb --node-id node$n --data-dir $data/n$n --http-port $((4000 + n))" \
-      "--tcp-port $((5000 + n)) --redis-port auto" >&2
+      "--tcp-port $((5000 + n)) --redis-port ${redis_ports[i]}" >&2
     unset "running[$i]"
   done
 done

@@ -2,8 +2,10 @@
 
 import contextlib
 import os
+import re
 import shutil
 import signal
+import socket
 import time
 import unittest
 from pathlib import Path
@@ -45,6 +47,29 @@ class DemoTest(SystemTest):
 
     def test_cluster_stops_all_nodes_gracefully(self):
         self.check_signals("cluster.sh")
+
+    def test_cluster_restarts_its_nodes_together_and_on_the_same_ports(self):
+        process = self.start("cluster.sh")
+        process.terminate()
+        process.wait(60)
+        log = self.directory / "data/cluster/n1.log"
+        log.write_text("")
+        self.start("cluster.sh")
+        # A node that starts alone serves only after it has waited for its peers in vain.
+        self.assertNotIn("clock agrees", log.read_text().partition("connected to peer")[0])
+
+        port = int(re.search(r"node2 for Redis clients: redis-cli -p (\d+)", self.output.read_text())[1])
+        for pid in self.nodes():
+            if b"node3" not in Path(f"/proc/{pid}/cmdline").read_bytes():
+                os.kill(pid, signal.SIGKILL)
+        wait_until("both crashes are reported", lambda: self.output.read_text().count("--tcp-port") == 2)
+        self.spawn("node2", "bash", "-c", re.search(r".*--node-id node2 .*", self.output.read_text())[0])
+
+        def accepts_clients():
+            with socket.socket() as client:
+                return client.connect_ex(("127.0.0.1", port)) == 0
+
+        wait_until("node2 listens on its Redis port", accepts_clients)
 
     def test_sites_stop_all_nodes_gracefully(self):
         self.check_signals("sites.py", "run")
