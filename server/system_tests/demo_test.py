@@ -5,12 +5,11 @@ import os
 import re
 import shutil
 import signal
-import socket
 import time
 import unittest
 from pathlib import Path
 
-from harness import BIN_DIR, SOURCE_DIR, SystemTest, wait_until
+from harness import BIN_DIR, SOURCE_DIR, SystemTest, is_listening, wait_until
 
 
 class DemoTest(SystemTest):
@@ -64,12 +63,7 @@ class DemoTest(SystemTest):
                 os.kill(pid, signal.SIGKILL)
         wait_until("both crashes are reported", lambda: self.output.read_text().count("--tcp-port") == 2)
         self.spawn("node2", "bash", "-c", re.search(r".*--node-id node2 .*", self.output.read_text())[0])
-
-        def accepts_clients():
-            with socket.socket() as client:
-                return client.connect_ex(("127.0.0.1", port)) == 0
-
-        wait_until("node2 listens on its Redis port", accepts_clients)
+        wait_until("node2 listens on its Redis port", lambda: is_listening(port))
 
     def test_sites_stop_all_nodes_gracefully(self):
         self.check_signals("sites.py", "run")

@@ -40,11 +40,15 @@ def reserve(port):
     return False
 
 
+def is_listening(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
 def free_port():
     for port in _ports:
-        with socket.socket() as probe:
-            if probe.connect_ex(("127.0.0.1", port)) != 0 and reserve(port):
-                return port
+        if not is_listening(port) and reserve(port):
+            return port
     raise RuntimeError("no free port")
 
 

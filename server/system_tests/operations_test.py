@@ -9,7 +9,7 @@ import socket
 import time
 import unittest
 
-from harness import BIN_DIR, run, wait_until
+from harness import BIN_DIR, is_listening, run, wait_until
 from redis_harness import RedisTest, Workers, encode
 
 
@@ -240,12 +240,7 @@ class OperationsTest(RedisTest):
         client.socket.sendall(encode("GET", "large") * 30)
         self.assertEqual(client.read(), ("$", value))
         node.process.terminate()
-
-        def refuses_redis_clients():
-            with socket.socket() as connection:
-                return connection.connect_ex(("127.0.0.1", node.redis_port)) != 0
-
-        wait_until("the node no longer accepts clients", refuses_redis_clients)
+        wait_until("the node no longer accepts clients", lambda: not is_listening(node.redis_port))
         time.sleep(0.2)
         self.assertEqual(node.request("GET", "/readyz?draining_status=404").status, 404)
         response = node.request("PUT", "/kv/late", {"value": "v"})

@@ -7,7 +7,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import BIN_DIR, Node, SystemTest, free_port, run, wait_until
+from harness import BIN_DIR, Node, SystemTest, free_port, is_listening, run, wait_until
 
 
 def encode(*arguments):
@@ -142,7 +142,7 @@ class RedisTest(SystemTest):
         if not program.exists():
             program.symlink_to(shutil.which("redis-check-rdb"))
         self.spawn("redis", program, "--port", port, "--save", "", "--dir", self.directory, *flags)
-        wait_until("Redis is ready", lambda: socket.create_connection(("127.0.0.1", port)).close() or True)
+        wait_until("Redis is ready", lambda: is_listening(port))
         return port
 
     def start_proxy(self, port, edit):

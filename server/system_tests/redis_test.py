@@ -14,7 +14,7 @@ from pathlib import Path
 
 import redis
 
-from harness import BIN_DIR, ENVIRONMENT, end_process, free_port, run, wait_until
+from harness import BIN_DIR, ENVIRONMENT, end_process, free_port, is_listening, run, wait_until
 from redis_harness import RedisTest, contents
 
 DJANGO_PROGRAM = """
@@ -215,9 +215,8 @@ class CommandTest(RedisTest):
         self.assertEqual(self.connect(node.redis_port).call("EXISTS", "k"), 0)
 
     def test_auto_selects_another_port_than_a_running_server(self):
-        with socket.socket() as occupied:
-            if occupied.connect_ex(("127.0.0.1", 6379)) != 0:
-                self.addCleanup(socket.create_server(("127.0.0.1", 6379)).close)
+        if not is_listening(6379):
+            self.addCleanup(socket.create_server(("127.0.0.1", 6379)).close)
         node = self.make_node("node")
         node.flags[node.flags.index("--redis-port") + 1] = "auto"
         self.start_nodes([node])
