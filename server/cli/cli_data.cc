@@ -304,7 +304,7 @@ void declare_keys(CLI::App& app, Cli& cli) {
       app.add_subcommand("keys", "List the keys of a bucket, in no particular order");
   command->add_option("bucket", arguments->bucket, "Bucket name")->required();
   command->add_option("--limit", arguments->limit, "Return at most this many keys; default: all")
-      ->check(CLI::Range(1, 1000000));
+      ->check(CLI::Range(1, 10'000));
   command->add_option("--after", arguments->after, "Continue from the cursor of the previous page")
       ->check(CLI::Validator(check_base64, "BASE64"));
   command->callback(
