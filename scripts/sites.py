@@ -3,7 +3,7 @@
 
     scripts/sites.py run BIN_DIRECTORY    start the sites; Ctrl-C stops them
     scripts/sites.py cut SITE...          also disconnect these sites from all others
-    scripts/sites.py heal                 reconnect all sites
+    scripts/sites.py heal                 reconnect all sites, and restart stopped nodes
 
 The sites us, eu and ap have one node each, with HTTP on ports 4001 to 4003, and Redis on the first
 free ports from 6379. Data and logs persist in ./data/sites.
@@ -27,6 +27,7 @@ SITES = ["us", "eu", "ap"]
 ROUND_TRIP_MS = {frozenset(("us", "eu")): 80, frozenset(("us", "ap")): 140, frozenset(("eu", "ap")): 200}
 DATA = Path("data/sites")
 CUT_FILE = DATA / "cut"
+RESTART_FILE = DATA / "restart"
 
 
 class Wan:
@@ -144,20 +145,29 @@ def run(programs):
     for number in signal.SIGHUP, signal.SIGINT, signal.SIGTERM:
         signal.signal(number, lambda received, _: signals.append(received))
     wan, nodes, is_announced = Wan(lambda *sites: ROUND_TRIP_MS[frozenset(sites)]), {}, False
+
+    def start(site):
+        nodes[site] = start_node(programs, SITES.index(site), site, redis_ports[site])
+        wan.site_of_process[nodes[site].pid] = site
+
     try:
         for number, site in enumerate(SITES):
             wan.add_port(site, 7001 + number)
             for port in 4001 + number, redis_ports[site]:  # for clients that use the advertised address
                 wan.add_port(site, port, source=site)
-            nodes[site] = start_node(programs, number, site, redis_ports[site])
-            wan.site_of_process[nodes[site].pid] = site
+            start(site)
         while not signals and len(stopped) < len(nodes):
             time.sleep(0.05)
             wan.isolated = set(CUT_FILE.read_text().split())
             for site, node in nodes.items():
                 if node.poll() is not None and site not in stopped:
                     stopped.add(site)
-                    print(f"the node of site {site} has stopped; see {DATA / site}.log", file=sys.stderr)
+                    print(f"the node of site {site} has stopped; see {DATA / site}.log. "
+                          "`scripts/sites.py heal` restarts it.", file=sys.stderr)
+            if RESTART_FILE.exists():
+                RESTART_FILE.unlink()
+                while stopped:
+                    start(stopped.pop())
             if is_announced:
                 continue
             if stopped:
@@ -189,6 +199,8 @@ def isolate(sites):
         sys.exit("the sites are not running; start them with `make sites`")
     if sites:
         sites = sorted({*sites, *CUT_FILE.read_text().split()})
+    else:
+        RESTART_FILE.touch()
     (DATA / "cut.new").write_text(" ".join(sites))
     (DATA / "cut.new").replace(CUT_FILE)
     time.sleep(0.1 if sites else 1)

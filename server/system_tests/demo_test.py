@@ -68,6 +68,14 @@ class DemoTest(SystemTest):
     def test_sites_stop_all_nodes_gracefully(self):
         self.check_signals("sites.py", "run")
 
+    def test_heal_restarts_a_killed_site(self):
+        self.start("sites.py", "run")
+        os.kill(self.nodes()[0], signal.SIGKILL)
+        wait_until("the script notices", lambda: "has stopped" in self.output.read_text())
+        self.assertEqual(self.spawn("heal", self.directory / "scripts/sites.py", "heal").wait(), 0)
+        check = [BIN_DIR / "vordb-cli", "--http-port", "4001", "check"]
+        wait_until("all sites are connected", lambda: self.spawn("check", *check).wait() == 0 and len(self.nodes()) == 3)
+
 
 if __name__ == "__main__":
     unittest.main()
