@@ -12,4 +12,12 @@ struct ShardKnobs {
   bool operator==(const ShardKnobs&) const = default;
 };
 
+// The shortest delay of a peer's mutations that counts as lag.
+constexpr uint64_t kMinLagUs = 1'000'000;
+
+// The longest time between two digests of an idle peer, with a margin.
+constexpr uint64_t max_silence_ms(uint64_t sync_interval_ms) {
+  return (ShardKnobs().digest_resend_intervals + 2) * sync_interval_ms;
+}
+
 }  // namespace vordb

@@ -8,8 +8,6 @@ namespace vordb::vnode {
 
 namespace {
 
-constexpr uint64_t kMinLagUs = 1'000'000;
-
 bool covers_site_mutations(const crdt::VnodeClock& clock, const PeerView& view,
                            const Configuration& configuration) {
   return std::ranges::all_of(view.clock.replicas(), [&](const auto& replica) {
@@ -190,8 +188,7 @@ std::optional<std::vector<const PeerView*>> PeerViewTable::agreeing(
 }
 
 bool is_silent(uint64_t last_arrival_us, uint64_t now_us, uint64_t sync_interval_ms) {
-  return now_us >
-         last_arrival_us + (ShardKnobs().digest_resend_intervals + 2) * sync_interval_ms * 1000;
+  return now_us > last_arrival_us + max_silence_ms(sync_interval_ms) * 1000;
 }
 
 }  // namespace vordb::vnode

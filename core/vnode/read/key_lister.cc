@@ -5,6 +5,7 @@
 
 #include "core/base/fingerprint.h"
 #include "core/crdt/set.h"
+#include "core/env/shard_knobs.h"
 #include "core/env/vnode_fault_points.h"
 #include "core/env/vnode_knobs.h"
 #include "core/types/collection.h"
@@ -69,8 +70,10 @@ std::vector<NodeNumber> unsynced_owners(const SharedState& vnode, const Turn& tu
   std::vector<NodeNumber> nodes;
   for (const NodeNumber node : vnode.roles.all_owners) {
     if (turn.configuration.site_of(node) == vnode.roles.site) continue;
+    // With a short sync interval, a single retransmission would otherwise count as silence.
+    const uint64_t arrival_us = vnode.peers.last_arrival_us(node) + kMinLagUs;
     if (!vnode.peers.has_ever_covered(node) || vnode.peers.lag_us(node, now_us) != 0 ||
-        is_silent(vnode.peers.last_arrival_us(node), now_us, turn.options.sync_interval_ms))
+        is_silent(arrival_us, now_us, turn.options.sync_interval_ms))
       nodes.push_back(node);
   }
   return nodes;
