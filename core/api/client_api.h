@@ -167,6 +167,7 @@ struct ClientReply {
   uint32_t member_count = 0;  // list_buckets: the number of nodes in this node's site
   uint64_t timestamp_ms = 0;
   uint64_t expires_at_ms = 0;  // Unix time; 0: the key does not expire
+  uint64_t site_delay_ms = 0;  // list_buckets: see BucketsResponse in proto/client.proto
   BucketId bucket_id = 0;      // list_keys
   std::string value;           // a register's value, or the RESP-encoded replies to Redis commands
   std::vector<std::string> items;   // set elements or keys, in byte order; list_buckets: grants
@@ -185,8 +186,8 @@ struct ClientReply {
 
   static ClientReply from_error(ClientError error);
   VORDB_FIELDS(ClientReply, kind, operation, progress, member_count, timestamp_ms, expires_at_ms,
-               bucket_id, value, items, next, contains, counter, saturated, is_disk_full, context,
-               replicas_agree, timing, buckets, missing_replicas, error)
+               site_delay_ms, bucket_id, value, items, next, contains, counter, saturated,
+               is_disk_full, context, replicas_agree, timing, buckets, missing_replicas, error)
 };
 
 }  // namespace vordb

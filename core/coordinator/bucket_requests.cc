@@ -5,6 +5,7 @@
 #include "core/api/redis_database.h"
 #include "core/cluster/access/authorization.h"
 #include "core/cluster/config/acceptors.h"
+#include "core/env/shard_knobs.h"
 
 namespace vordb::coordinator {
 
@@ -14,6 +15,10 @@ void BucketRequests::serve_bucket_query(const AdmittedRequest& request) {
   if (request.operation == Operation::kListBuckets) {
     reply.member_count = uint32_t(count_remaining_members(turn.configuration, turn.site.id));
     reply.is_disk_full = turn.env.disk.free_space() != FreeSpace::kEnough;
+    // A listing tolerates a silence and a short lag (S10). The last digest before the silence may
+    // also have been in transit for a while.
+    if (!turn.site.is_only_site)
+      reply.site_delay_ms = max_silence_ms(turn.options.sync_interval_ms) + 2 * kMinLagUs / 1000;
     // `items` reports the grants of the requesting user.
     if (request.user == kAdminUser) {
       reply.items.emplace_back(to_string(Permission::kAdmin));

@@ -228,4 +228,12 @@ std::vector<pb::DumpUser> BulkClient::list_users() {
 
 void BulkClient::wait_for_requests_in_flight() const { env_.sleep_ms(uint64_t(env_.timeout_ms())); }
 
+bool BulkClient::wait_for_other_sites() const {
+  const uint64_t delay_ms = buckets_.site_delay_ms();
+  if (delay_ms == 0) return false;
+  env_.inform(fmt::format("waiting {} s for the writes of other sites", (delay_ms + 999) / 1000));
+  env_.sleep_ms(delay_ms);
+  return true;
+}
+
 }  // namespace vordb

@@ -69,6 +69,9 @@ class BulkClient {
   // Sleeps for the request timeout, after which a running node can no longer apply a request whose
   // outcome was unknown.
   void wait_for_requests_in_flight() const;
+  // Sleeps until list_keys() either includes the writes that other sites have acknowledged so far,
+  // or reports their members as missing. Returns false at once if there is only one site.
+  bool wait_for_other_sites() const;
 
  private:
   bool connect();

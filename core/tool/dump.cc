@@ -31,6 +31,7 @@ class Dumper final : RedisKeyReader {
     header_ = make_header();
     const bool replaces_file = has_earlier_file();
     if (replaces_file) confirm_replacement();
+    if (!arguments_.resume) client_.wait_for_other_sites();
     if (!arguments_.output.empty()) file_ = env_.stage(arguments_.output, arguments_.resume);
     const DumpPosition position = arguments_.resume ? find_last_checkpoint() : DumpPosition{};
     writer_.emplace(file_ ? file_->write_from(position.bytes) : out,

@@ -74,6 +74,10 @@ std::string describe_retained_settings(const pb::BucketConfig& retained,
   return text;
 }
 
+std::set<std::string> missing_replicas(const pb::Response& response) {
+  return {response.missing_replicas().begin(), response.missing_replicas().end()};
+}
+
 // An unset replication_n selects the node's default, which is not known here.
 int64_t replica_count(const pb::BucketConfig& bucket, int64_t members) {
   return bucket.replication_n() == 0 ? members : std::min(bucket.replication_n(), members);
@@ -114,10 +118,12 @@ bool LoadTarget::has_ttl(const std::string& bucket) const {
   return at != existing_.end() && (at->second.ttl_seconds() != 0 || is_redis(at->second));
 }
 
-bool LoadTarget::is_empty(const pb::BucketConfig& bucket) {
+// Adds the members whose keys may not have been listed to `missing`.
+bool LoadTarget::is_empty(const pb::BucketConfig& bucket, std::set<std::string>* missing) {
   for (std::string after;;) {
     const pb::Response page = client_.list_keys(bucket, after, 1);
     require_success(page, "list the bucket " + bucket.name());
+    if (missing) missing->merge(missing_replicas(page));
     if (!page.keys().keys().empty() || !page.keys().has_next()) return page.keys().keys().empty();
     after = page.keys().next();
   }
@@ -218,20 +224,21 @@ void LoadTarget::check_replicas() {
       probed = &bucket;
   }
   if (!probed) return;
-  std::set<std::string> missing;
-  if (client_.initial_buckets().member_count() > 1) missing = client_.unreachable_members(*probed);
+  if (client_.initial_buckets().member_count() > 1)
+    require_members(client_.unreachable_members(*probed));
   // A listing also names the members of other sites whose writes have not arrived.
-  if (missing.empty()) {
-    const pb::Response page = client_.list_keys(*probed, "", 1);
-    missing.insert(page.missing_replicas().begin(), page.missing_replicas().end());
-  }
+  require_members(missing_replicas(client_.list_keys(*probed, "", 1)));
+}
+
+void LoadTarget::require_members(const std::set<std::string>& missing) const {
   if (missing.empty()) return;
-  throw CommandError(kCliRejected, "UNAVAILABLE",
-                     fmt::format("replacing data needs every member, but these members do not "
-                                 "respond, or their writes are overdue: {}",
-                                 fmt::join(missing, ", ")),
-                     "Start or replace them, and wait until `vordb-cli check` shows no lag. "
-                     "Nothing has been deleted.");
+  throw CommandError(
+      kCliRejected, "UNAVAILABLE",
+      fmt::format("replacing data needs every member, but these members do not "
+                  "respond, or their writes are overdue: {}",
+                  fmt::join(missing, ", ")),
+      fmt::format("Start or replace them, and wait until `vordb-cli check` shows no lag.{}",
+                  deletions_.empty() ? " Nothing has been deleted." : ""));
 }
 
 // The space of deleted data is reclaimed only later, so it does not count.
@@ -275,20 +282,26 @@ void LoadTarget::confirm_replacement(const std::vector<BucketLoad>& loads,
   check_space(loads);
   env_.require_confirmation(options_.yes, fmt::format("--replace will permanently delete {}. {}",
                                                       fmt::join(losses, ", "), source));
+  // The first check cannot detect a recent failure in another site.
+  if (client_.wait_for_other_sites()) check_replicas();
 }
 
 void LoadTarget::report_deletions(CommandError& error) {
   if (deletions_.empty()) return;
   const std::string text =
-      fmt::format("--replace has already deleted some or all of the earlier data of {}.",
+      fmt::format("--replace may already have deleted some or all of the earlier data of {}.",
                   fmt::join(deletions_, ", "));
   if (error.code.empty()) return env_.warn(text);
   error.hint += " " + text;
 }
 
 void LoadTarget::delete_keys(const pb::BucketConfig& bucket) {
-  for (int pass = 0; !is_empty(bucket); ++pass) {
+  for (int pass = 0;; ++pass) {
+    // The keys of a member that has failed since check_replicas() would return with it.
+    std::set<std::string> missing;
+    if (is_empty(bucket, &missing) && missing.empty()) return;
     if (pass == kMaxDeletionPasses) {
+      require_members(missing);
       throw CommandError(kCliRejected, "CONFLICT",
                          "the bucket " + bucket.name() + " still has keys after they were deleted",
                          "Stop all clients that write to it.");

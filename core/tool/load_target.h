@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -72,8 +73,9 @@ class LoadTarget {
   std::string check_bucket(const pb::BucketConfig& bucket);
   void extend_ttl(const BucketLoad& load);
   void check_replicas();
+  void require_members(const std::set<std::string>& missing) const;
   void check_space(const std::vector<BucketLoad>& loads);
-  bool is_empty(const pb::BucketConfig& bucket);
+  bool is_empty(const pb::BucketConfig& bucket, std::set<std::string>* missing = nullptr);
   void delete_keys(const pb::BucketConfig& bucket);
   void recreate_bucket(const pb::BucketConfig& bucket);
   void change_user(const char* verb, const pb::DumpUser& user, int secret_index);

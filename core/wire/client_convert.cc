@@ -241,6 +241,7 @@ void to_pb(std::string_view key, ClientReply reply, pb::Response* message) {
         to_pb(bucket, message->mutable_buckets()->add_buckets());
       message->mutable_buckets()->set_member_count(reply.member_count);
       message->mutable_buckets()->set_disk_full(reply.is_disk_full);
+      message->mutable_buckets()->set_site_delay_ms(reply.site_delay_ms);
       for (std::string& grant : reply.items)
         message->mutable_buckets()->add_grants(std::move(grant));
       break;

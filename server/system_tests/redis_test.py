@@ -488,7 +488,7 @@ class TransferTest(RedisTest):
         target.call("SET", "old", 1)
         url = f"redis://127.0.0.1:{self.start_proxy(port, evict)}"
         output = node.cli("import-redis", url, "--replace", "--yes", status=7)
-        self.assertRegex(output, "evicted 1 keys(.|\n)*already deleted")
+        self.assertRegex(output, "evicted 1 keys(.|\n)*already have deleted")
 
     def test_import_reports_field_ttls_and_changing_values(self):
         port = self.start_redis()

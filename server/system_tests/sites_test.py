@@ -61,12 +61,12 @@ class SitesTest(SystemTest):
         for node in east + west:
             self.put(node, f"/bucket/strict/{node.name}")
             self.assertEqual(node.request("POST", "/set/s/add", {"element": node.name}).status, 200)
+        self.assertIn("Nothing has been deleted", east[0].cli("load", complete, "--replace", "--yes", status=3))
         wait_until("the isolation is reported", lambda: east[0].metric("vordb_site_up") == 0)
         self.assertGreater(east[0].metric("vordb_site_lag_seconds"), 1)
         self.assertIn("cannot reach site west", east[0].cli("check", status=None))
         self.assertEqual(west[0].request("GET", "/readyz?max_lag_seconds=1").status, 200)
         self.assertIn("west1", east[0].cli("dump", "-o", self.directory / "partial", status=7))
-        self.assertIn("Nothing has been deleted", east[0].cli("load", complete, "--replace", "--yes", status=3))
         self.wan.isolated = set()
         for node in east + west:
             wait_until("the sets are merged", lambda: len(node.request("GET", "/set/s").json()["members"]) == 6)
