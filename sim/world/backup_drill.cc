@@ -41,11 +41,11 @@ pb::Request redis_request(const char* bucket, const std::vector<RedisCommand>& c
   return request;
 }
 
-pb::Request native_write(BucketType type, const std::string& key,
+pb::Request native_write(const char* bucket, BucketType type, const std::string& key,
                          const std::vector<std::string>& items, uint64_t expires_at) {
   pb::Request request;
   const auto address = [&](auto* body) {
-    body->set_bucket(kSavedBucket);
+    body->set_bucket(bucket);
     body->set_key(key);
     body->set_expires_at(expires_at);
     return body;
@@ -117,10 +117,8 @@ void BackupDrill::start() {
       if (is_winding_down_) return;
     }
     // Keys that are written during a partition differ between the replicas when the dump begins.
-    const bool awaits_partition = choices().chance(Decision::kOperation, 500'000);
-    const uint64_t delay_ms = choices().below(Decision::kThinkTime, scenario_.duration_ms / 2);
-    tool_.await(awaits_partition ? scenario_.duration_ms * 3 / 4 : delay_ms,
-                [&] { return awaits_partition && is_site_partitioned(); });
+    if (!may_await_partition())
+      tool_.sleep_ms(choices().below(Decision::kThinkTime, scenario_.duration_ms / 2));
     write_keys();
     for (bool resumes = false; !is_winding_down_ && !dump(resumes);)
       resumes = !resumes && is_resumable_ && tool_.exists(StagedOutput::partial_path(kDumpFile));
@@ -136,15 +134,16 @@ void BackupDrill::record_key_loss(std::string_view bucket) {
 }
 
 bool BackupDrill::run(const std::string& name, const std::function<bool()>& command,
-                      bool may_interrupt) {
+                      Activity activity) {
   std::vector<uint32_t> machines = host_.machines_in_service();
   std::erase_if(machines, [&](uint32_t machine) {
-    return machine % scenario_.workload.sites != site_ || !host_.accepts_clients(machine) ||
-           !host_.machine(machine).is_up();
+    return (activity != Activity::kWrite && machine % scenario_.workload.sites != site_) ||
+           !host_.accepts_clients(machine) || !host_.machine(machine).is_up();
   });
   if (!machines.empty()) {
     tool_.select(host_.machine(machines[choices().below(Decision::kNode, machines.size())]));
-    if (may_interrupt && !is_winding_down_ && choices().chance(Decision::kDisconnect, 600'000)) {
+    if (activity == Activity::kTransfer && !is_winding_down_ &&
+        choices().chance(Decision::kDisconnect, 600'000)) {
       const uint64_t waits = 1 + choices().below(Decision::kDisconnectDelay, 10 + written_.size());
       tool_.interrupt_after(waits, choices().chance(Decision::kResetConnection, 400'000));
     }
@@ -154,14 +153,19 @@ bool BackupDrill::run(const std::string& name, const std::function<bool()>& comm
   return false;
 }
 
-bool BackupDrill::is_site_partitioned() const {
-  const uint32_t sites = scenario_.workload.sites;
-  for (uint32_t from = site_; from < host_.links().machine_count(); from += sites) {
-    for (uint32_t to = site_; to < host_.links().machine_count(); to += sites) {
+bool BackupDrill::is_partitioned() const {
+  for (uint32_t from = 0; from < host_.links().machine_count(); ++from) {
+    for (uint32_t to = 0; to < host_.links().machine_count(); ++to) {
       if (!host_.links().is_connected(from, to)) return true;
     }
   }
   return false;
+}
+
+bool BackupDrill::may_await_partition() {
+  if (!choices().chance(Decision::kOperation, 500'000)) return false;
+  tool_.await(scenario_.duration_ms * 3 / 4, [&] { return is_winding_down_ || is_partitioned(); });
+  return true;
 }
 
 bool BackupDrill::create_bucket() {
@@ -172,11 +176,13 @@ bool BackupDrill::create_bucket() {
   config.set_ttl_seconds(has_ttl_ && type_ != BucketType::kRedis ? kDrillTtlSeconds : 0);
   BulkClient client(tool_, kDrillRetrySeconds);
   if (client.call(request).has_error()) return false;
-  config.set_name(kSecondBucket);
-  config.set_type("lww");
-  pb::Request put = native_write(BucketType::kLww, "k0", {"other"}, 0);
-  put.mutable_put()->set_bucket(kSecondBucket);
+  const pb::Request put = native_write(kSecondBucket, BucketType::kLww, "k0", {"other"}, 0);
   try {
+    config.set_name(kCopyBucket);
+    has_old_keys_ =
+        choices().chance(Decision::kBucket, 500'000) && !client.call(request).has_error();
+    config.set_name(kSecondBucket);
+    config.set_type("lww");
     has_second_bucket_ = choices().chance(Decision::kBucket, 500'000) &&
                          !client.call(request).has_error() && !client.call(put).has_error();
   } catch (const CommandError&) {
@@ -210,7 +216,7 @@ std::vector<pb::Request> BackupDrill::plan_key(uint32_t number) {
       value.items.insert(item);
     }
     requests.push_back(is_redis ? redis_write(key, items, value.expires_at)
-                                : native_write(type_, key, items, value.expires_at));
+                                : native_write(kSavedBucket, type_, key, items, value.expires_at));
   }
   return requests;
 }
@@ -218,7 +224,7 @@ std::vector<pb::Request> BackupDrill::plan_key(uint32_t number) {
 // Each key is written at most once, in batches through different nodes.
 void BackupDrill::write_keys() {
   while (written_.size() < scenario_.backup_keys && !is_winding_down_) {
-    run("writes", [&] {
+    const auto write_batch = [&] {
       const auto channel = tool_.connect();
       if (!channel.ok()) return false;
       std::vector<std::pair<std::string, size_t>> batch;  // each key and its number of requests
@@ -237,8 +243,20 @@ void BackupDrill::write_keys() {
         if (unacknowledged == 0) acknowledged_.insert(key);
       }
       return true;
-    });
+    };
+    run("writes", write_batch, Activity::kWrite);
   }
+}
+
+// A write whose outcome is unknown may be applied after the load, so it is not checked.
+void BackupDrill::write_old_key() {
+  may_await_partition();
+  const std::string key = absl::StrCat("o", load_attempts_ * std::size(kDrillWrites));
+  const pb::Request request = type_ == BucketType::kRedis
+                                  ? redis_request(kCopyBucket, {{"SET", key, "1"}})
+                                  : native_write(kCopyBucket, type_, key, {"1"}, 0);
+  const auto write = [&] { return !tool_.call(request).value().value().starts_with('-'); };
+  if (run("a write to the target", write, Activity::kWrite)) old_keys_.push_back(key);
 }
 
 // The machines of the first site that are down and own a partition, each with its start ID.
@@ -268,7 +286,8 @@ bool BackupDrill::dump(bool resumes) {
   if (has_second_bucket_) arguments.buckets.emplace_back(kSecondBucket);
   arguments.output = kDumpFile;
   arguments.resume = resumes;
-  if (!resumes && choices().chance(Decision::kOperation, 200'000)) arguments.format = "jsonl";
+  if (!resumes && choices().chance(Decision::kOperation, has_old_keys_ ? 600'000 : 200'000))
+    arguments.format = "jsonl";
   is_resumable_ = arguments.format != "jsonl";
   tool_.remove(kDumpFile);
   const auto command = [&] {
@@ -279,7 +298,7 @@ bool BackupDrill::dump(bool resumes) {
       report(absl::StrCat("a dump is complete without n", stopped.begin()->first));
     return true;
   };
-  is_dumped_ = run(resumes ? "dump --resume" : "dump", command, /*may_interrupt=*/true);
+  is_dumped_ = run(resumes ? "dump --resume" : "dump", command, Activity::kTransfer);
   if (is_dumped_) check_dump();
   return is_dumped_;
 }
@@ -328,16 +347,23 @@ bool BackupDrill::load(bool resumes) {
   arguments.into = kCopyBucket;
   arguments.state_file = kStateFile;
   arguments.resume = resumes;
-  const bool is_first = load_attempts_++ == 0;
-  arguments.replace = !resumes && !is_first;
+  arguments.replace = !resumes && (load_attempts_ != 0 || has_old_keys_);
+  ++load_attempts_;
+  if (has_old_keys_ && !resumes) write_old_key();
+  std::string bytes = tool_.file(kDumpFile);
+  // A dump without the bucket's settings empties it key by key, like a default bucket.
+  if (has_old_keys_ && !is_resumable_) {
+    const size_t at = bytes.find("\"ttl_seconds\"");
+    bytes.erase(at, bytes.find(',', at) + 1 - at);
+  }
   const auto command = [&] {
-    return load_dump(tool_, arguments, *tool_.open(kDumpFile)).is_complete;
+    std::istringstream input(bytes);
+    return load_dump(tool_, arguments, input).is_complete;
   };
-  is_loaded_ = run(resumes    ? "load --resume"
-                   : is_first ? "load"
-                              : "load --replace",
-                   command,
-                   /*may_interrupt=*/true);
+  is_loaded_ = run(resumes             ? "load --resume"
+                   : arguments.replace ? "load --replace"
+                                       : "load",
+                   command, Activity::kTransfer);
   // A replacement does not know which requests of earlier attempts are still in flight.
   has_replaced_ |= arguments.replace;
   if (!has_replaced_ && !is_excused_ && absl::StrContains(tool_.last_outcome(), "another client"))
@@ -386,10 +412,10 @@ void BackupDrill::check_rejected_loads() {
 }
 
 BackupDrill::Contents BackupDrill::read_copy() {
-  std::vector<std::string> keys;
+  std::vector<std::string> keys = old_keys_;
+  for (const auto& [key, value] : written_) keys.push_back(key);
   std::vector<pb::Request> requests;
-  for (const auto& [key, value] : written_) {
-    keys.push_back(key);
+  for (const std::string& key : keys) {
     requests.push_back(type_ != BucketType::kRedis
                            ? read_all_replicas(kCopyBucket, key)
                            : redis_request(kCopyBucket, {redis_read(key), {"PEXPIRETIME", key}}));

@@ -1,7 +1,8 @@
 // An operator who fills a bucket, dumps it, and loads the dump into another bucket, with the real
 // procedures of vordb-cli. A command that fails or is interrupted is resumed or repeated through
-// another node. A dump that succeeds must have every acknowledged key, and after a load that
-// succeeds, the bucket must equal the dump. In a recovered cluster, both must succeed.
+// another node. A dump that succeeds must have every key that any site has acknowledged, and after
+// a load that succeeds, the bucket must equal the dump, even if it had other keys. In a recovered
+// cluster, both must succeed.
 #pragma once
 
 #include <map>
@@ -45,13 +46,18 @@ class BackupDrill {
   using Contents = std::map<std::string, Value>;
 
   ChoiceStream choices() { return chooser_.stream(StreamKind::kBackup); }
-  // Runs the command through a random node of `site_`.
+  // Runs the command through a random node. Only a write can use another site than `site_`, and
+  // only a transfer is interrupted.
+  enum class Activity : uint8_t { kWrite, kTransfer, kOther };
   bool run(const std::string& name, const std::function<bool()>& command,
-           bool may_interrupt = false);
-  bool is_site_partitioned() const;
+           Activity activity = Activity::kOther);
+  bool is_partitioned() const;
+  // Waits for a partition in half of the cases, and otherwise returns false.
+  bool may_await_partition();
   bool create_bucket();
   std::vector<pb::Request> plan_key(uint32_t number);
   void write_keys();
+  void write_old_key();
   bool dump(bool resumes);
   std::set<std::pair<uint32_t, uint32_t>> stopped_owners();
   void check_dump();
@@ -70,7 +76,9 @@ class BackupDrill {
   Contents dumped_;
   bool has_ttl_ = false;
   bool has_second_bucket_ = false;
-  bool is_resumable_ = true;  // the latest dump has the binary format
+  bool has_old_keys_ = false;  // the copy gets another key before each load, which must replace it
+  std::vector<std::string> old_keys_;  // the acknowledged ones
+  bool is_resumable_ = true;           // the latest dump has the binary format
   bool is_dumped_ = false;
   uint32_t load_attempts_ = 0;
   bool has_replaced_ = false;
