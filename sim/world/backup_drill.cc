@@ -415,6 +415,7 @@ BackupDrill::Contents BackupDrill::read_copy() {
   std::vector<std::string> keys = old_keys_;
   for (const auto& [key, value] : written_) keys.push_back(key);
   std::vector<pb::Request> requests;
+  requests.reserve(keys.size());
   for (const std::string& key : keys) {
     requests.push_back(type_ != BucketType::kRedis
                            ? read_all_replicas(kCopyBucket, key)
