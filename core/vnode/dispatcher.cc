@@ -310,6 +310,11 @@ void Dispatcher::tick() {
   // The other owners may have left before this vnode was ready, or before it had trimmed its log.
   if (vnode.is_sole_owner()) {
     if (vnode.log.has_rows()) collector().begin_log_trim();
+    // No peer's announcement seals the replica IDs of the last removed owner (D9).
+    if (vnode.status.is_activated &&
+        !vnode.status.seals.all_sealed(vnode.status.fence, turn.configuration) &&
+        StabilityTracker(*this).try_seal_retired_replicas())
+      collector().begin_strips();
     return handoff().advance();
   }
   GroupCommitter(*this).renew_upper_bound();

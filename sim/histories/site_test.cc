@@ -80,6 +80,21 @@ TEST_CASE("S3: a context from another site is unavailable until its writes have 
   CHECK(c.run(1, read).value == "value");
 }
 
+TEST_CASE("D9: a context of a removed site becomes usable, even if only one node remains") {
+  for (const char* layout : {"aab", "ab"}) {
+    Sites c(layout);
+    CAPTURE(c.nodes());
+    c.cut_wan();
+    ClientRequest read = make_request(Operation::kGet, "k");
+    read.context = c.run(c.nodes() - 1, make_request(Operation::kPut, "k")).context;
+    c.destroy('b');
+    c.run_for(10'000);
+    REQUIRE(c.change(0, {.kind = Kind::kRemove, .accept_loss = true, .site = "b"}) == "");
+    c.run_for(10'000);
+    CHECK(c.run(0, read).error.message == "");
+  }
+}
+
 TEST_CASE("S3, D19: a removal needs no other site while the replica that showed the data has it") {
   for (const bool restores_backup : {false, true}) {
     CAPTURE(restores_backup);
