@@ -61,6 +61,14 @@ BulkClient::BulkClient(ToolEnv& env, int retry_seconds)
   buckets_ = env.call(request).buckets();
 }
 
+void BulkClient::reload_buckets() {
+  pb::Request request;
+  request.mutable_list_buckets();
+  const pb::Response response = call(request);
+  require_success(response, "list the buckets");
+  buckets_ = response.buckets();
+}
+
 bool BulkClient::has_permission(Permission permission, const std::string& bucket) const {
   const auto& grants = buckets_.grants();
   // A user without grants sees no bucket, and so can delete none.

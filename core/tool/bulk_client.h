@@ -35,6 +35,8 @@ class BulkClient {
 
   // The bucket list that the constructor fetched. It also has the number of cluster members.
   const pb::BucketsResponse& initial_buckets() const { return buckets_; }
+  // Fetches that list again.
+  void reload_buckets();
   // Whether the user had the permission at that time.
   bool has_permission(Permission permission, const std::string& bucket) const;
 

@@ -31,20 +31,21 @@ class Dumper final : RedisKeyReader {
     header_ = make_header();
     const bool replaces_file = has_earlier_file();
     if (replaces_file) confirm_replacement();
-    if (!arguments_.resume) client_.wait_for_other_sites();
     if (!arguments_.output.empty()) file_ = env_.stage(arguments_.output, arguments_.resume);
     const DumpPosition position = arguments_.resume ? find_last_checkpoint() : DumpPosition{};
     writer_.emplace(file_ ? file_->write_from(position.bytes) : out,
                     arguments_.format == "jsonl" ? DumpFormat::kJsonLines : DumpFormat::kBinary,
                     position);
-    if (!arguments_.resume) writer_->write_header(header_);
+    bool has_header = arguments_.resume;
     try {
+      if (!has_header) write_header();
+      has_header = true;
       while (checkpoint_.bucket() < uint32_t(header_.buckets_size())) dump_page();
       writer_->write_trailer(totals());
     } catch (CommandError& error) {
       if (error.code == "UNAVAILABLE" && arguments_.r != 1)
         error.hint += " If too few replicas are left for the read quorum, pass --r 1.";
-      if (file_ && arguments_.format != "jsonl")
+      if (file_ && has_header && arguments_.format != "jsonl")
         error.hint += " To continue the dump, repeat the command with --resume.";
       throw;
     }
@@ -125,6 +126,17 @@ class Dumper final : RedisKeyReader {
       for (pb::DumpUser& user : client_.list_users()) *header.add_users() = std::move(user);
     }
     return header;
+  }
+
+  // The node may not know the buckets that were created during a partition. They are therefore
+  // listed again once other replicas have responded, or have made the dump incomplete.
+  void write_header() {
+    client_.wait_for_other_sites();
+    record_missing_replicas(client_.list_keys(config(), "", 1));
+    client_.reload_buckets();
+    header_ = make_header();
+    writer_->write_header(header_);
+    writer_->write_checkpoint(checkpoint_);  // a resumed dump must know the missing replicas
   }
 
   // Continues with the header and the last checkpoint of the partial file.

@@ -21,7 +21,6 @@ struct LoadArguments : TransferOptions, LoadOptions {
   std::string state_file;
   bool check = false;
   bool allow_incomplete = false;
-  bool resume = false;
   bool users = false;
 };
 

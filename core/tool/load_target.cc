@@ -230,6 +230,12 @@ void LoadTarget::check_replicas() {
   require_members(missing_replicas(client_.list_keys(*probed, "", 1)));
 }
 
+// After a deletion, report_deletions() adds the details.
+const char* LoadTarget::describe_progress() const {
+  if (!deletions_.empty()) return "";
+  return options_.resume ? " The load is still incomplete." : " Nothing has been deleted.";
+}
+
 void LoadTarget::require_members(const std::set<std::string>& missing) const {
   if (missing.empty()) return;
   throw CommandError(
@@ -238,7 +244,7 @@ void LoadTarget::require_members(const std::set<std::string>& missing) const {
                   "respond, or their writes are overdue: {}",
                   fmt::join(missing, ", ")),
       fmt::format("Start or replace them, and wait until `vordb-cli check` shows no lag.{}",
-                  deletions_.empty() ? " Nothing has been deleted." : ""));
+                  describe_progress()));
 }
 
 // The space of deleted data is reclaimed only later, so it does not count.
@@ -263,7 +269,8 @@ void LoadTarget::check_space(const std::vector<BucketLoad>& loads) {
         fmt::format("{} has {} MiB of free disk space, but needs {} MiB for its reserve and "
                     "about {} MiB for the new data",
                     member.value("node_id", ""), free >> 20, reserve >> 20, needed >> 20),
-        "Free some disk space, or load fewer buckets at a time. Nothing has been deleted.");
+        fmt::format("Free some disk space, or load fewer buckets at a time.{}",
+                    describe_progress()));
   }
 }
 
@@ -322,6 +329,19 @@ void LoadTarget::delete_keys(const pb::BucketConfig& bucket) {
   }
 }
 
+// For a bucket that either a retried request or another client has created. A node that was
+// partitioned from the others did not know of the latter.
+void LoadTarget::require_no_earlier_keys(const pb::BucketConfig& bucket) {
+  client_.wait_for_other_sites();
+  std::set<std::string> missing;
+  if (type_of(existing_.at(bucket.name())) != type_of(bucket) || !is_empty(bucket, &missing))
+    throw CommandError(
+        kCliRejected, "CONFLICT",
+        "the bucket " + bucket.name() + " was created elsewhere, and has keys or another type",
+        "Repeat the command; --replace deletes that bucket.");
+  if (options_.replace) require_members(missing);
+}
+
 void LoadTarget::recreate_bucket(const pb::BucketConfig& bucket) {
   const uint64_t unknown_before = client_.unknown_outcomes();
   // A Redis client would recreate a deleted database at once, with other settings.
@@ -353,13 +373,14 @@ void LoadTarget::recreate_bucket(const pb::BucketConfig& bucket) {
   pb::Response response = client_.call(request);
   const bool was_retried = client_.unknown_outcomes() != unknown_before;
   if (was_retried && is_atomic) client_.wait_for_requests_in_flight();
-  if (!was_retried || response.error().code() != "ALREADY_EXISTS")
-    require_success(response, "create the bucket " + bucket.name());
+  const bool may_be_foreign = was_retried && response.error().code() == "ALREADY_EXISTS";
+  if (!may_be_foreign) require_success(response, "create the bucket " + bucket.name());
   request.mutable_get_bucket()->set_name(bucket.name());
   response = client_.call(request);
   require_success(response, "read the settings of the bucket " + bucket.name());
   for (const pb::BucketConfig& created : response.buckets().buckets())
     existing_[bucket.name()] = created;
+  if (may_be_foreign) require_no_earlier_keys(bucket);
 }
 
 uint64_t LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {

@@ -17,6 +17,7 @@ namespace vordb {
 struct LoadOptions {
   bool replace = false;         // existing keys and users may be deleted
   bool yes = false;             // without a prompt
+  bool resume = false;          // an interrupted load may have deleted data
   bool use_bucket_ttl = false;  // the TTL of a bucket may change the expiration times of its keys
 };
 
@@ -74,6 +75,8 @@ class LoadTarget {
   void extend_ttl(const BucketLoad& load);
   void check_replicas();
   void require_members(const std::set<std::string>& missing) const;
+  const char* describe_progress() const;
+  void require_no_earlier_keys(const pb::BucketConfig& bucket);
   void check_space(const std::vector<BucketLoad>& loads);
   bool is_empty(const pb::BucketConfig& bucket, std::set<std::string>* missing = nullptr);
   void delete_keys(const pb::BucketConfig& bucket);

@@ -47,8 +47,9 @@ int dump(Cli& cli, DumpArguments arguments) {
   if (arguments.resume && (arguments.output.empty() || arguments.format == "jsonl"))
     fail_usage("only a binary dump to a file can be resumed", "Start again without --resume.");
   if (const std::string partial = StagedOutput::partial_path(arguments.output);
-      arguments.resume && !std::filesystem::exists(partial, ignored))
-    fail_usage("there is no interrupted dump: " + partial + " does not exist",
+      arguments.resume &&
+      (!std::filesystem::exists(partial, ignored) || std::filesystem::is_empty(partial, ignored)))
+    fail_usage("there is no interrupted dump: " + partial + " is missing or empty",
                "Start again without --resume.");
   CliToolEnv env(cli, arguments.quiet);
   return print_dump_summary(cli, env, dump_cluster(env, arguments, cli.out));
