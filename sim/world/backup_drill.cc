@@ -112,14 +112,17 @@ void BackupDrill::start() {
                                    BucketType::kPnCounter, BucketType::kPnCounter};
   type_ = kTypes[choices().below(Decision::kBucket, std::size(kTypes))];
   has_ttl_ = choices().chance(Decision::kOperation, 500'000);
+  has_old_keys_ = choices().chance(Decision::kBucket, 500'000);
   tool_.start([this] {
-    while (!run("bucket create", [this] { return create_bucket(); })) {
+    while (!run("bucket create", [this] { return create_bucket(kSavedBucket, type_); })) {
       if (is_winding_down_) return;
     }
     // Keys that are written during a partition differ between the replicas when the dump begins.
     if (!may_await_partition())
       tool_.sleep_ms(choices().below(Decision::kThinkTime, scenario_.duration_ms / 2));
     write_keys();
+    has_second_bucket_ = choices().chance(Decision::kBucket, 500'000) &&
+                         write_recent_key(kSecondBucket, BucketType::kLww, "k0");
     for (bool resumes = false; !is_winding_down_ && !dump(resumes);)
       resumes = !resumes && is_resumable_ && tool_.exists(StagedOutput::partial_path(kDumpFile));
     for (int final_attempts = 0; is_dumped_ && !is_loaded_ && final_attempts < kMaxFinalAttempts;) {
@@ -168,27 +171,29 @@ bool BackupDrill::may_await_partition() {
   return true;
 }
 
-bool BackupDrill::create_bucket() {
+bool BackupDrill::create_bucket(const char* name, BucketType type) {
   pb::Request request;
   pb::BucketConfig& config = *request.mutable_create_bucket()->mutable_config();
-  config.set_name(kSavedBucket);
-  config.set_type(to_string(type_));
-  config.set_ttl_seconds(has_ttl_ && type_ != BucketType::kRedis ? kDrillTtlSeconds : 0);
-  BulkClient client(tool_, kDrillRetrySeconds);
-  if (client.call(request).has_error()) return false;
-  const pb::Request put = native_write(kSecondBucket, BucketType::kLww, "k0", {"other"}, 0);
-  try {
-    config.set_name(kCopyBucket);
-    has_old_keys_ =
-        choices().chance(Decision::kBucket, 500'000) && !client.call(request).has_error();
-    config.set_name(kSecondBucket);
-    config.set_type("lww");
-    has_second_bucket_ = choices().chance(Decision::kBucket, 500'000) &&
-                         !client.call(request).has_error() && !client.call(put).has_error();
-  } catch (const CommandError&) {
-    has_second_bucket_ = false;
-  }
-  return true;
+  config.set_name(name);
+  config.set_type(to_string(type));
+  config.set_ttl_seconds(has_ttl_ && type != BucketType::kRedis ? kDrillTtlSeconds : 0);
+  return !BulkClient(tool_, kDrillRetrySeconds).call(request).has_error();
+}
+
+// The node of the next command may know neither the key nor its bucket. A write whose outcome is
+// unknown may be applied at any later time, so callers check only acknowledged ones.
+bool BackupDrill::write_recent_key(const char* bucket, BucketType type, const std::string& key) {
+  may_await_partition();
+  const pb::Request request = type == BucketType::kRedis
+                                  ? redis_request(bucket, {{"SET", key, "1"}})
+                                  : native_write(bucket, type, key, {"1"}, 0);
+  const auto write = [&] {
+    const auto buckets = BulkClient(tool_, kDrillRetrySeconds).initial_buckets().buckets();
+    if (std::ranges::count(buckets, bucket, &pb::BucketConfig::name) == 0)
+      create_bucket(bucket, type);
+    return !tool_.call(request).value().value().starts_with('-');
+  };
+  return run(absl::StrCat("a write to ", bucket), write, Activity::kWrite);
 }
 
 // In a larger drill, the first key of each type with items is large.
@@ -248,17 +253,6 @@ void BackupDrill::write_keys() {
   }
 }
 
-// A write whose outcome is unknown may be applied after the load, so it is not checked.
-void BackupDrill::write_old_key() {
-  may_await_partition();
-  const std::string key = absl::StrCat("o", load_attempts_ * std::size(kDrillWrites));
-  const pb::Request request = type_ == BucketType::kRedis
-                                  ? redis_request(kCopyBucket, {{"SET", key, "1"}})
-                                  : native_write(kCopyBucket, type_, key, {"1"}, 0);
-  const auto write = [&] { return !tool_.call(request).value().value().starts_with('-'); };
-  if (run("a write to the target", write, Activity::kWrite)) old_keys_.push_back(key);
-}
-
 // The machines of the first site that are down and own a partition, each with its start ID.
 std::set<std::pair<uint32_t, uint32_t>> BackupDrill::stopped_owners() {
   std::set<std::pair<uint32_t, uint32_t>> owners;
@@ -284,6 +278,9 @@ bool BackupDrill::dump(bool resumes) {
   arguments.retry_seconds = kDrillRetrySeconds;
   arguments.buckets = {kSavedBucket};
   if (has_second_bucket_) arguments.buckets.emplace_back(kSecondBucket);
+  // A dump of all buckets would take too long with the data of more clients.
+  if (scenario_.workload.clients == 1 && scenario_.redis.clients == 0 && !is_winding_down_)
+    arguments.buckets.clear();
   arguments.output = kDumpFile;
   arguments.resume = resumes;
   if (!resumes && choices().chance(Decision::kOperation, has_old_keys_ ? 600'000 : 200'000))
@@ -310,7 +307,7 @@ void BackupDrill::check_dump() {
   for (pb::DumpFrame frame; reader.next(&frame);) {
     for (const pb::DumpRecord& record : frame.data().records()) {
       has_second_bucket |= frame.data().bucket() == kSecondBucket;
-      if (frame.data().bucket() == kSecondBucket) continue;
+      if (frame.data().bucket() != kSavedBucket) continue;
       Value& value = dumped_[record.key()];
       if (record.has_counter()) value.items.insert(std::to_string(record.counter()));
       if (record.has_value()) value.items.insert(record.value());
@@ -326,7 +323,7 @@ void BackupDrill::check_dump() {
   }
   if (is_excused_) return findings_.record_excuse(Property::kBackupComplete);
   findings_.record_check(Property::kBackupComplete, !acknowledged_.empty());
-  if (has_second_bucket != has_second_bucket_) return report("a complete dump lacks a bucket");
+  if (has_second_bucket_ && !has_second_bucket) return report("a complete dump lacks a bucket");
   for (const auto& [key, value] : dumped_) {
     const Value& written = written_[key];
     if (value.expires_at == written.expires_at && std::ranges::includes(written.items, value.items))
@@ -347,13 +344,19 @@ bool BackupDrill::load(bool resumes) {
   arguments.into = kCopyBucket;
   arguments.state_file = kStateFile;
   arguments.resume = resumes;
-  arguments.replace = !resumes && (load_attempts_ != 0 || has_old_keys_);
+  arguments.replace = has_old_keys_ || (!resumes && load_attempts_ != 0);
   ++load_attempts_;
-  if (has_old_keys_ && !resumes) write_old_key();
+  if (has_old_keys_ && !resumes) {
+    tool_.remove(kStateFile);  // a load that began before this write need not delete it
+    const std::string key = absl::StrCat("o", load_attempts_ * std::size(kDrillWrites));
+    if (write_recent_key(kCopyBucket, type_, key)) old_keys_.push_back(key);
+    // In a recovered cluster, the load must succeed, so its node must know the bucket.
+    if (is_winding_down_) tool_.sleep_ms(4 * kDrillPauseMs);
+  }
   std::string bytes = tool_.file(kDumpFile);
   // A dump without the bucket's settings empties it key by key, like a default bucket.
   if (has_old_keys_ && !is_resumable_) {
-    const size_t at = bytes.find("\"ttl_seconds\"");
+    const size_t at = bytes.find("\"ttl_seconds\"", bytes.find(kSavedBucket));
     bytes.erase(at, bytes.find(',', at) + 1 - at);
   }
   const auto command = [&] {

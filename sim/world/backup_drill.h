@@ -54,10 +54,11 @@ class BackupDrill {
   bool is_partitioned() const;
   // Waits for a partition in half of the cases, and otherwise returns false.
   bool may_await_partition();
-  bool create_bucket();
+  bool create_bucket(const char* name, BucketType type);
   std::vector<pb::Request> plan_key(uint32_t number);
   void write_keys();
-  void write_old_key();
+  // Creates the bucket if necessary. Returns whether the write was acknowledged.
+  bool write_recent_key(const char* bucket, BucketType type, const std::string& key);
   bool dump(bool resumes);
   std::set<std::pair<uint32_t, uint32_t>> stopped_owners();
   void check_dump();

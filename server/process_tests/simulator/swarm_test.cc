@@ -101,6 +101,10 @@ TEST_CASE("swarm: the scenarios of sites, stale replicas and bucket changes pass
     check_passes("--jobs 2 --seeds 1..4", scenario);
 }
 
+TEST_CASE("swarm: backups include the recent writes of all sites") {
+  check_passes("--jobs 2 --seeds 1..60", "backups");
+}
+
 TEST_CASE("swarm: fresh seeds recover from a hot key and from overload" *
           doctest::test_suite("long")) {
   for (const char* scenario : {"hot-key", "overload", "large-values"})
