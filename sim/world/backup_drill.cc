@@ -89,6 +89,11 @@ pb::Request redis_write(const std::string& key, const std::vector<std::string>& 
   return redis_request(kSavedBucket, commands);
 }
 
+// A dump of all buckets would take too long with the data of more clients.
+bool may_dump_all_buckets(const Scenario& scenario) {
+  return scenario.workload.clients == 1 && scenario.redis.clients == 0;
+}
+
 }  // namespace
 
 std::string BackupDrill::Value::describe() const {
@@ -278,9 +283,7 @@ bool BackupDrill::dump(bool resumes) {
   arguments.retry_seconds = kDrillRetrySeconds;
   arguments.buckets = {kSavedBucket};
   if (has_second_bucket_) arguments.buckets.emplace_back(kSecondBucket);
-  // A dump of all buckets would take too long with the data of more clients.
-  if (scenario_.workload.clients == 1 && scenario_.redis.clients == 0 && !is_winding_down_)
-    arguments.buckets.clear();
+  if (may_dump_all_buckets(scenario_) && !is_winding_down_) arguments.buckets.clear();
   arguments.output = kDumpFile;
   arguments.resume = resumes;
   if (!resumes && choices().chance(Decision::kOperation, has_old_keys_ ? 600'000 : 200'000))
@@ -306,8 +309,13 @@ void BackupDrill::check_dump() {
   bool has_second_bucket = false;
   for (pb::DumpFrame frame; reader.next(&frame);) {
     for (const pb::DumpRecord& record : frame.data().records()) {
-      has_second_bucket |= frame.data().bucket() == kSecondBucket;
-      if (frame.data().bucket() != kSavedBucket) continue;
+      const std::string& bucket = frame.data().bucket();
+      has_second_bucket |= bucket == kSecondBucket;
+      const bool is_selected =
+          bucket == kSavedBucket || (bucket == kSecondBucket && has_second_bucket_);
+      if (!is_selected && !may_dump_all_buckets(scenario_))
+        return report("a dump has the unselected bucket " + bucket);
+      if (bucket != kSavedBucket) continue;
       Value& value = dumped_[record.key()];
       if (record.has_counter()) value.items.insert(std::to_string(record.counter()));
       if (record.has_value()) value.items.insert(record.value());
