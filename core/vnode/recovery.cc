@@ -22,8 +22,13 @@ absl::Status Recovery::recover(const StoredVnode& stored_vnode) {
   // latest ID, retires the earlier ones (D8). Without peers, none of their mutations can still
   // arrive, so they are sealed (declared final) at once (D9).
   vnode.status.fence.raise(vnode.self);
-  if (vnode.is_sole_owner())
-    vnode.status.seals.mark_all_sealed(vnode.status.fence, turn.configuration);
+  if (vnode.is_sole_owner()) {
+    SealTracker& seals = vnode.status.seals;
+    seals.set_sealed_below(vnode.self);
+    // The IDs of other nodes may have gaps, which a tick closes only after a first batch.
+    if (!seals.all_sealed(vnode.status.fence, turn.configuration) && !vnode.is_erased())
+      open_group();
+  }
   absl::Status indexes = recover_unstripped_index();
   if (indexes.ok()) indexes = recover_log();
   check_corruption(indexes);

@@ -81,7 +81,7 @@ TEST_CASE("S3: a context from another site is unavailable until its writes have 
 }
 
 TEST_CASE("D9: a context of a removed site becomes usable, even if only one node remains") {
-  for (const char* layout : {"aab", "ab"}) {
+  for (const auto& [layout, restarts] : {std::pair{"aab", false}, {"ab", false}, {"ab", true}}) {
     Sites c(layout);
     CAPTURE(c.nodes());
     c.cut_wan();
@@ -90,6 +90,7 @@ TEST_CASE("D9: a context of a removed site becomes usable, even if only one node
     c.destroy('b');
     c.run_for(10'000);
     REQUIRE(c.change(0, {.kind = Kind::kRemove, .accept_loss = true, .site = "b"}) == "");
+    if (restarts) REQUIRE(c.restart(0).ok());
     c.run_for(10'000);
     CHECK(c.run(0, read).error.message == "");
   }

@@ -90,6 +90,32 @@ TEST_CASE("D9: contexts that reference a lost dot are stripped once its replica 
   CHECK(harness.members(3, "s") == Members{"kept"});
 }
 
+TEST_CASE("D9: the last owner seals a removed member's IDs, even if it restarts first") {
+  for (const bool restarts : {false, true}) {
+    CAPTURE(restarts);
+    VnodeHarness harness(2);
+    harness.quiesce();
+    harness.add(2, "s", {"gone"});
+    harness.run_until_idle(2);
+    harness.drop_packets();
+    harness.add(2, "s", {"kept"});
+    harness.run_until_idle(2);
+    harness.deliver_all();
+    REQUIRE(harness.vnode(1).unstripped_entries() == 1);
+    harness.remove_member(2);
+    harness.apply_configuration(1);
+    harness.run_until_idle(1);
+    if (restarts) harness.restart(1);
+    for (int round = 0; round < 4; ++round) {
+      harness.run_until_idle(1);
+      harness.tick(1);
+      harness.sweep(1);
+    }
+    CHECK(harness.vnode(1).unstripped_entries() == 0);
+    CHECK(harness.members(1, "s") == Members{"kept"});
+  }
+}
+
 TEST_CASE("D12: a purge of an expired key at one owner leaves no element without a deadline") {
   VnodeHarness harness(3);
   harness.quiesce();

@@ -256,6 +256,12 @@ void VnodeHarness::restore_owner(NodeNumber node) {
   partition.partition_version = ++configuration_.epoch;
 }
 
+void VnodeHarness::remove_member(NodeNumber node) {
+  start_draining(node);
+  std::erase(configuration_.partitions[0].draining_owners, node);
+  std::erase_if(configuration_.members, [&](const Member& m) { return m.node == node; });
+}
+
 void VnodeHarness::apply_configuration(NodeNumber node) {
   at(node).configuration = configuration_;
   step(node, [](vnode::Vnode& v, vnode::Turn& turn) { v.on_configuration_change(turn); });

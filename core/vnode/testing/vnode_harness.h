@@ -136,6 +136,7 @@ class VnodeHarness {
   // Removes the node from the owners, so that it only hands off its data.
   void start_draining(NodeNumber node);
   void restore_owner(NodeNumber node);  // reverts start_draining()
+  void remove_member(NodeNumber node);  // without a handoff
   void apply_configuration(NodeNumber node);
 
   // ---- network
