@@ -309,7 +309,7 @@ void Dispatcher::tick() {
     GroupCommitter(*this).checkpoint();
   // The other owners may have left before this vnode was ready, or before it had trimmed its log.
   if (vnode.is_sole_owner()) {
-    if (vnode.log.has_rows()) collector().begin_log_trim();
+    if (vnode.log.has_rows() || !vnode.journaled.records().empty()) collector().begin_log_trim();
     // No peer's announcement seals the replica IDs of the last removed owner (D9).
     if (vnode.status.is_activated &&
         !vnode.status.seals.all_sealed(vnode.status.fence, turn.configuration) &&
