@@ -723,6 +723,8 @@ std::string VnodeHistory::heal() {
     harness_.run_until_idle(node);
   }
   harness_.align_clocks();
+  if (const NodeNumber at = any_node(); chooser_.below(8) == 0 && is_healthy(at))
+    return remove_other_owners(at);
   for (int pass = 0; pass < (saved_packets_.empty() ? 1 : 2); ++pass) {
     deliver_all_saved();
     std::string error = converge();
@@ -737,6 +739,27 @@ std::string VnodeHistory::heal() {
   harness_.quiesce(1);
   harness_.sweep_all();
   return check_final_state();
+}
+
+// The last owner must collect its garbage, although it may lack writes of the removed ones (D9).
+std::string VnodeHistory::remove_other_owners(NodeNumber at) {
+  for (NodeNumber node = 1; node <= kOwners; ++node) {
+    if (node != at) harness_.remove_member(node);
+  }
+  harness_.apply_configuration(at);
+  if (chooser_.below(2) == 0) harness_.restart(at);
+  harness_.advance_time(2 * VnodeHarness::kTtlMs + 200'000);
+  std::string error;
+  for (int round = 0; round < kRounds; ++round) {
+    harness_.poll(at);
+    harness_.tick(at);
+    harness_.run_until_idle(at);
+    harness_.sweep(at);
+    harness_.run_until_idle(at);
+    error = find_garbage(at);
+    if (error.empty()) return error;
+  }
+  return error + ", after the removal of the other owners";
 }
 
 std::string VnodeHistory::converge() {
@@ -792,7 +815,7 @@ std::string VnodeHistory::check_final_state() {
     if (!harness_.vnode(node).can_serve_reads())
       error += "; node " + std::to_string(node) + " is not synced";
   }
-  if (error.empty()) error = find_garbage();
+  for (NodeNumber node = 1; node <= kOwners && error.empty(); ++node) error = find_garbage(node);
   if (!error.empty()) return error;
   const bool no_disk_loss = !profile_.loses_disks();
   const auto acknowledged = [&](OpId op) { return harness_.ack_timestamp(op); };
@@ -818,33 +841,30 @@ std::string VnodeHistory::check_final_state() {
 }
 
 // Describes state that should have been garbage-collected, or returns an empty string.
-std::string VnodeHistory::find_garbage() {
-  for (NodeNumber node = 1; node <= kOwners; ++node) {
-    const std::string prefix = "node " + std::to_string(node) + ": ";
-    if (!harness_.vnode(node).is_activated())
-      return prefix + "the table of current replica IDs (fence) is not established";
-    if (!harness_.vnode(node).can_serve_reads()) return prefix + "the vnode is not synchronized";
-    if (harness_.vnode(node).unstripped_entries() != 0)
-      return prefix + "some causal contexts were not compacted";
-    if (harness_.logged_dot_count(node) != 0) return prefix + "the dot log is not empty";
-    for (const BucketId bucket :
-         {VnodeHarness::kTtlRegister, VnodeHarness::kTtlSet, VnodeHarness::kTtlCounter}) {
-      if (harness_.bucket_entry_count(node, bucket) != 0)
-        return prefix + "expired entries remain in bucket " + std::to_string(bucket);
-    }
-    for (const BucketId bucket : dropped_buckets_) {
-      if (harness_.bucket_entry_count(node, bucket) != 0)
-        return prefix + "entries of a dropped bucket remain";
-    }
-    size_t values = 0;
-    for (const char* key : {"q", "r"}) values += harness_.value(node, key).has_value();
-    if (harness_.bucket_entry_count(node, kDefaultLww) != values)
-      return prefix + "tombstones remain";
-    size_t elements = 0;
-    for (const char* key : {"s", "w"}) elements += harness_.members(node, key).size();
-    if (harness_.bucket_entry_count(node, kDefaultSet) != elements)
-      return prefix + "entries of removed set elements remain";
+std::string VnodeHistory::find_garbage(NodeNumber node) {
+  const std::string prefix = "node " + std::to_string(node) + ": ";
+  if (!harness_.vnode(node).is_activated())
+    return prefix + "the table of current replica IDs (fence) is not established";
+  if (!harness_.vnode(node).can_serve_reads()) return prefix + "the vnode is not synchronized";
+  if (harness_.vnode(node).unstripped_entries() != 0)
+    return prefix + "some causal contexts were not compacted";
+  if (harness_.logged_dot_count(node) != 0) return prefix + "the dot log is not empty";
+  for (const BucketId bucket :
+       {VnodeHarness::kTtlRegister, VnodeHarness::kTtlSet, VnodeHarness::kTtlCounter}) {
+    if (harness_.bucket_entry_count(node, bucket) != 0)
+      return prefix + "expired entries remain in bucket " + std::to_string(bucket);
   }
+  for (const BucketId bucket : dropped_buckets_) {
+    if (harness_.bucket_entry_count(node, bucket) != 0)
+      return prefix + "entries of a dropped bucket remain";
+  }
+  size_t values = 0;
+  for (const char* key : {"q", "r"}) values += harness_.value(node, key).has_value();
+  if (harness_.bucket_entry_count(node, kDefaultLww) != values) return prefix + "tombstones remain";
+  size_t elements = 0;
+  for (const char* key : {"s", "w"}) elements += harness_.members(node, key).size();
+  if (harness_.bucket_entry_count(node, kDefaultSet) != elements)
+    return prefix + "entries of removed set elements remain";
   return {};
 }
 

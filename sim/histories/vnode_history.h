@@ -172,11 +172,12 @@ class VnodeHistory {
 
   // Healing and final checks.
   std::string heal();
+  std::string remove_other_owners(NodeNumber at);
   std::string converge();
   void mutate_after_convergence();
   void deliver_all_saved();
   std::string check_final_state();
-  std::string find_garbage();
+  std::string find_garbage(NodeNumber node);
 
   const HistoryProfile& profile_;
   Chooser chooser_;
