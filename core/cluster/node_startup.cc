@@ -251,6 +251,10 @@ absl::StatusOr<StartupState> start_node(uint16_t shard, const NodeOptions& optio
     state.service = ServiceLevel::kStarting;
   }
   if (status = read_hlc_upper_bound(env, &state); !status.ok()) return status;
+  // The previous process ended at about this bound. The next commit raises the bound, so the time
+  // must be stored before, or a second crash would hide the lag from the first (S10).
+  if (state.configuration->has_several_sites())
+    state.peer_processes.default_synced_ms(state.hlc_upper_bound.ms());
   if (status = check_features(options, state); !status.ok()) return status;
   if (status = read_bootstrap_record(node, &state); !status.ok()) return status;
   if (status = read_corruption_flag(env, &state); !status.ok()) return status;

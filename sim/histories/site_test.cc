@@ -387,6 +387,33 @@ TEST_CASE("S10: the lag of a restarted node includes the time for which it was d
   CHECK(c.shard(1).stats(c.now_ms()).peers[1].lag_ms == 0);
 }
 
+TEST_CASE("S10: a second crash does not reset the lag") {
+  struct Cluster : Sites {
+    using Sites::Sites;
+    // The vnodes commit, but the shards' reports do not reach the membership actor.
+    void commit_without_reports(size_t node) {
+      advance(kTickMs);
+      tick(node);
+      end_turn(node);
+      while (disk(node).pending_batches() > 0) disk(node).make_durable();
+    }
+  };
+  for (uint64_t uptime_ms = 0; uptime_ms <= 8 * kTickMs; uptime_ms += kTickMs) {
+    CAPTURE(uptime_ms);
+    Cluster c("ab");
+    c.stop(1);
+    c.write_keys(0);
+    c.run_for(20'000);
+    c.drop_wan_data();
+    REQUIRE(c.restart(1).ok());
+    c.run_for(uptime_ms);
+    c.commit_without_reports(1);
+    REQUIRE(c.restart(1).ok());
+    c.run_for(1'000);
+    CHECK(c.shard(1).stats(c.now_ms()).peers[1].lag_ms > 15'000);
+  }
+}
+
 TEST_CASE("S10: a wrong clock changes neither the stored lag nor its continuation") {
   Sites c("aaab");
   int64_t error_before_ms = 0;

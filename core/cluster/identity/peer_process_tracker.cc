@@ -95,6 +95,12 @@ bool PeerProcessTracker::record_clone(NodeNumber node, uint64_t start_id) {
   return true;
 }
 
+void PeerProcessTracker::default_synced_ms(uint64_t cluster_time_ms) {
+  for (auto& [node, accepted] : accepted_processes_) {
+    if (accepted.synced_ms == 0) accepted.synced_ms = cluster_time_ms;
+  }
+}
+
 bool PeerProcessTracker::record_lags(const std::map<NodeNumber, uint64_t>& lags_ms,
                                      uint64_t cluster_time_ms) {
   constexpr uint64_t kPrecisionMs = 5000;
