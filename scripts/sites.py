@@ -55,7 +55,7 @@ class Wan:
 
     def _source_site(self, source_port, port):
         """Returns the site of the process that has connected, or None."""
-        rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()]
+        rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines() if f":{source_port:04X} " in line]
         names = {f"socket:[{row[9]}]" for row in rows
                  if row[1].endswith(f":{source_port:04X}") and row[2].endswith(f":{port:04X}")}
         for pid, site in list(self.site_of_process.items()):
@@ -68,7 +68,8 @@ class Wan:
 
     async def _serve(self, source, target, port, reader, writer):
         with contextlib.closing(writer), contextlib.suppress(OSError):
-            source = source or self._source_site(writer.get_extra_info("peername")[1], port)
+            # The kernel's table of sockets can take seconds to read, which would stall all links.
+            source = source or await asyncio.to_thread(self._source_site, writer.get_extra_info("peername")[1], port)
             if source is None:
                 return
             node_reader, node_writer = await asyncio.open_connection("127.0.0.1", port)
