@@ -144,12 +144,18 @@ class Dumper final : RedisKeyReader {
     const std::unique_ptr<std::istream> in =
         env_.open(StagedOutput::partial_path(arguments_.output));
     DumpReader reader(*in);
-    header_ = reader.header();
+    const pb::DumpHeader requested = std::exchange(header_, reader.header());
     if (header_.cluster_token().empty() || header_.buckets().empty() ||
         !client_.is_same_cluster(header_.buckets(0).name(), header_.cluster_token())) {
       fail_usage("the partial file is not a binary dump of this cluster",
                  "Connect to the same cluster, or start again without --resume.");
     }
+    if (requested.includes_users() != header_.includes_users() ||
+        (!arguments_.buckets.empty() &&
+         !std::ranges::equal(requested.buckets(), header_.buckets(), {}, &pb::BucketConfig::name,
+                             &pb::BucketConfig::name)))
+      fail_usage("the partial file has another selection of buckets or users",
+                 "Repeat the arguments of the interrupted dump, or start again without --resume.");
     DumpPosition position = reader.position();
     try {
       for (pb::DumpFrame frame; reader.next(&frame);) {

@@ -184,6 +184,9 @@ TEST_CASE("dump: a corrupt file causes no write, and a truncated pipe can be res
   CHECK(deleted.exit_status == 7);
   CHECK(has_substring(deleted.err, "counters was deleted during the dump"));
   const std::string current = succeed(f.node(), "dump counters");
+  f.write("resumed.partial", current);
+  check_failure(run(f.node(), "dump __default_lww__ --yes --resume -o " + f.path("resumed")), 2,
+                "another selection");
   CHECK(resume_dump(f.node(), current).exit_status == 0);
   CHECK((read_file(f.path("resumed")) == current));
 }
