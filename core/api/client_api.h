@@ -165,11 +165,13 @@ struct ClientReply {
   Operation operation = Operation::kPing;
   uint16_t progress = 0;      // list_keys: the fraction of partitions listed so far, in 1/1000
   uint32_t member_count = 0;  // list_buckets: the number of nodes in this node's site
+  uint32_t lost_members = 0;  // list_buckets: see BucketsResponse in proto/client.proto
   uint64_t timestamp_ms = 0;
   uint64_t expires_at_ms = 0;  // Unix time; 0: the key does not expire
   uint64_t site_delay_ms = 0;  // list_buckets: see BucketsResponse in proto/client.proto
   BucketId bucket_id = 0;      // list_keys
-  std::string value;           // a register's value, or the RESP-encoded replies to Redis commands
+  // A register's value, or the RESP-encoded replies to Redis commands; list_buckets: the site.
+  std::string value;
   std::vector<std::string> items;   // set elements or keys, in byte order; list_buckets: grants
   std::optional<std::string> next;  // the `after` value for the next page; nullopt: last page
   bool contains = false;
@@ -185,9 +187,10 @@ struct ClientReply {
   ClientError error;
 
   static ClientReply from_error(ClientError error);
-  VORDB_FIELDS(ClientReply, kind, operation, progress, member_count, timestamp_ms, expires_at_ms,
-               site_delay_ms, bucket_id, value, items, next, contains, counter, saturated,
-               is_disk_full, context, replicas_agree, timing, buckets, missing_replicas, error)
+  VORDB_FIELDS(ClientReply, kind, operation, progress, member_count, lost_members, timestamp_ms,
+               expires_at_ms, site_delay_ms, bucket_id, value, items, next, contains, counter,
+               saturated, is_disk_full, context, replicas_agree, timing, buckets, missing_replicas,
+               error)
 };
 
 }  // namespace vordb

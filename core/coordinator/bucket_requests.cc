@@ -14,6 +14,8 @@ void BucketRequests::serve_bucket_query(const AdmittedRequest& request) {
   reply.kind = ClientReply::Kind::kBuckets;
   if (request.operation == Operation::kListBuckets) {
     reply.member_count = uint32_t(count_remaining_members(turn.configuration, turn.site.id));
+    reply.lost_members = turn.configuration.lost_members;
+    reply.value = turn.options.site;
     reply.is_disk_full = turn.env.disk.free_space() != FreeSpace::kEnough;
     // A listing tolerates a silence and a short lag (S10). The last digest before the silence may
     // also have been in transit for a while.

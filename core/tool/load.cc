@@ -56,7 +56,7 @@ class Loader {
   LoadResult run() {
     if (arguments_.resume) {
       read_state();
-      require_same_buckets();
+      require_intact_buckets();
     }
     check_target();
     try {
@@ -66,7 +66,7 @@ class Loader {
       }
       require_selected_buckets(reader_.buckets());
       verify_unverified_counters();
-      require_same_buckets();
+      require_intact_buckets();
       if (arguments_.users) target_.load_users(reader_.header());
     } catch (CommandError& error) {
       target_.report_deletions(error);
@@ -140,7 +140,8 @@ class Loader {
       const pb::BucketConfig config = target_config(bucket);
       if (prepared_.contains(config.name())) continue;
       const bool is_known = summary_ && summary_->records.contains(name);
-      unprepared.push_back({config, is_known ? summary_->records.at(name) : RecordTotals{}});
+      unprepared.push_back(
+          {config, is_known ? summary_->records.at(name) : RecordTotals{}, is_known || !summary_});
       checked_.insert(config.name());
     }
     target_.check_buckets(unprepared, conflict_remedy());
@@ -158,7 +159,11 @@ class Loader {
     const pb::BucketConfig config = target_config(source);
     if (prepared_.contains(config.name())) return;
     if (!checked_.contains(config.name())) target_.check_buckets({{config, {}}}, conflict_remedy());
-    if (prepared_.empty()) save_state();  // fails early if the file cannot be written
+    if (prepared_.empty()) {
+      state_.set_site(client_.initial_buckets().site());
+      state_.set_lost_members(client_.initial_buckets().lost_members());
+      save_state();  // fails early if the file cannot be written
+    }
     const uint64_t id = target_.prepare_bucket(config);
     if (prepared_.empty()) state_.set_cluster_token(client_.cluster_token(config));
     prepared_.insert(config.name());
@@ -167,16 +172,28 @@ class Loader {
     save_state();
   }
 
-  void require_same_buckets() {
+  void require_intact_buckets() {
     try {
       for (int i = 0; i < std::min(state_.bucket_ids_size(), state_.prepared_buckets_size()); ++i)
-        target_.require_same_bucket(state_.prepared_buckets(i), state_.bucket_ids(i));
+        target_.require_intact_bucket(state_.prepared_buckets(i), state_.bucket_ids(i),
+                                      state_.lost_members());
     } catch (CommandError& error) {
       if (error.exit_status != kCliIncomplete) throw;
       state_.clear_prepared_buckets();  // --resume would not help
       error.hint += " Then start again with --replace instead of --resume.";
       throw;
     }
+  }
+
+  // Reads do not show the writes that another site has yet to replicate, so counter updates and
+  // list elements would be repeated.
+  void require_same_site() const {
+    const std::string& site = client_.initial_buckets().site();
+    if (site == state_.site()) return;
+    fail_usage(fmt::format("the interrupted load wrote to the site {}, but this node is in {}",
+                           state_.site(), site),
+               fmt::format("Resume through a member of {}, or start again with --replace.",
+                           state_.site()));
   }
 
   void load_frames() {
@@ -190,6 +207,8 @@ class Loader {
       hash = hash_of(data, hash);
       if (++frames <= state_.frames()) {
         if (frames == state_.frames() && hash != state_.hash()) fail_other_input();
+        erase_expired(data, env_.wall_ms());
+        keys_.add(data);
         env_.restart_estimate(done_per_million());
         continue;
       }
@@ -278,9 +297,9 @@ class Loader {
           "Run the command in the same directory or pass --state, or start again with --replace.");
     }
     prepared_.insert(state_.prepared_buckets().begin(), state_.prepared_buckets().end());
-    if (prepared_.empty() ||
-        client_.is_same_cluster(state_.prepared_buckets(0), state_.cluster_token()))
-      return;
+    if (prepared_.empty()) return;
+    require_same_site();
+    if (client_.is_same_cluster(state_.prepared_buckets(0), state_.cluster_token())) return;
     fail_usage(arguments_.state_file + " belongs to a load into another cluster",
                "Connect to the same cluster, or delete the state file and start again.");
   }

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "core/base/hex.h"
 #include "core/cluster/access/authorization.h"
@@ -183,7 +184,8 @@ void LoadTarget::check_ttl(const BucketLoad& load) const {
       "and --into), or pass --use-bucket-ttl to accept this.");
 }
 
-std::string LoadTarget::check_bucket(const pb::BucketConfig& bucket) {
+std::string LoadTarget::check_bucket(const BucketLoad& load) {
+  const pb::BucketConfig& bucket = load.config;
   const pb::BucketConfig& effective = effective_config(bucket);
   if (type_of(effective) != type_of(bucket))
     return fmt::format("exists with the type {} instead of {}", effective.type(),
@@ -192,14 +194,26 @@ std::string LoadTarget::check_bucket(const pb::BucketConfig& bucket) {
   const uint32_t members = client_.initial_buckets().member_count();
   if (quorum > members)
     return fmt::format("needs {} replicas, but the cluster has {}", quorum, members);
-  return retained_bucket(bucket) && !options_.replace && !is_empty(bucket) ? "is not empty" : "";
+  if (!retained_bucket(bucket) || options_.replace) return "";
+  if (load.may_have_records && !std::exchange(has_waited_for_sites_, true))
+    client_.wait_for_other_sites();
+  std::set<std::string> missing;
+  if (!is_empty(bucket, &missing)) return "is not empty";
+  if (missing.empty() || !load.may_have_records) return "";
+  // An earlier load may have written counters that would be added to the new ones.
+  throw CommandError(
+      kCliRejected, "UNAVAILABLE",
+      fmt::format("cannot verify that the bucket {} is empty, because these members do not "
+                  "respond, or their writes are overdue: {}",
+                  bucket.name(), fmt::join(missing, ", ")),
+      "Start or remove them, or load into a new bucket with --into.");
 }
 
 void LoadTarget::check_buckets(const std::vector<BucketLoad>& loads, const std::string& remedy) {
   std::vector<std::string> problems;
   for (const BucketLoad& load : loads) {
     check_permissions(load);
-    if (const std::string problem = check_bucket(load.config); !problem.empty())
+    if (const std::string problem = check_bucket(load); !problem.empty())
       problems.push_back(fmt::format("the bucket {} {}", load.config.name(), problem));
   }
   if (!problems.empty())
@@ -279,7 +293,8 @@ void LoadTarget::confirm_replacement(const std::vector<BucketLoad>& loads,
                                      const std::string& source) {
   std::vector<std::string> losses;
   for (const BucketLoad& load : loads) {
-    if (options_.replace && existing_.contains(load.config.name()))
+    // A Redis database is flushed even if this node has not learned of its creation.
+    if (options_.replace && (existing_.contains(load.config.name()) || is_redis(load.config)))
       losses.push_back("all keys of the bucket " + load.config.name());
   }
   for (const std::string& user : replaced_users)
@@ -408,13 +423,21 @@ uint64_t LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
   return client_.bucket_id(bucket).value_or(0);
 }
 
-void LoadTarget::require_same_bucket(const std::string& bucket, uint64_t id) {
-  if (const auto at = existing_.find(bucket);
-      at != existing_.end() && client_.bucket_id(at->second) == id)
-    return;
+void LoadTarget::require_intact_bucket(const std::string& bucket, uint64_t id,
+                                       uint32_t lost_members) {
+  const auto at = existing_.find(bucket);
+  if (at == existing_.end() || client_.bucket_id(at->second) != id)
+    throw CommandError(kCliIncomplete, "INCOMPLETE",
+                       "another client has deleted or flushed the bucket " + bucket,
+                       "Stop all other loads and clients that change it.");
+  client_.reload_buckets();
+  const int64_t lost = int64_t(client_.initial_buckets().lost_members()) - lost_members;
+  if (lost < at->second.write_quorum()) return;
   throw CommandError(kCliIncomplete, "INCOMPLETE",
-                     "another client has deleted or flushed the bucket " + bucket,
-                     "Stop all other loads and clients that change it.");
+                     fmt::format("the cluster has lost {} of its members since the first write, so "
+                                 "the bucket {} (W={}) may lack some of the loaded data",
+                                 lost, bucket, at->second.write_quorum()),
+                     "Wait until `vordb-cli check` reports no problem.");
 }
 
 std::vector<std::string> LoadTarget::check_users(const pb::DumpHeader& header) {

@@ -33,7 +33,8 @@ struct RecordTotals {
 
 struct BucketLoad {
   pb::BucketConfig config;
-  RecordTotals records;  // as far as they are known
+  RecordTotals records;          // as far as they are known
+  bool may_have_records = true;  // false if the whole dump has been read, and has none
 };
 
 class LoadTarget {
@@ -58,8 +59,9 @@ class LoadTarget {
   uint64_t prepare_bucket(const pb::BucketConfig& bucket);
   // Whether the bucket supports key expiration. Call prepare_bucket() first.
   bool has_ttl(const std::string& bucket) const;
-  // Fails if the bucket has been deleted or flushed since prepare_bucket() returned `id`.
-  void require_same_bucket(const std::string& bucket, uint64_t id);
+  // Fails if the bucket has been deleted or flushed since prepare_bucket() returned `id`, or may
+  // have lost acknowledged writes. `lost_members` is from the bucket list before the first write.
+  void require_intact_bucket(const std::string& bucket, uint64_t id, uint32_t lost_members);
   // Creates the users listed in the dump header. Skips a user if an identical one already exists.
   void load_users(const pb::DumpHeader& header);
 
@@ -71,7 +73,7 @@ class LoadTarget {
   const pb::BucketConfig* retained_bucket(const pb::BucketConfig& bucket) const;
   const pb::BucketConfig& effective_config(const pb::BucketConfig& bucket) const;
   void check_permissions(const BucketLoad& load) const;
-  std::string check_bucket(const pb::BucketConfig& bucket);
+  std::string check_bucket(const BucketLoad& load);
   void extend_ttl(const BucketLoad& load);
   void check_replicas();
   void require_members(const std::set<std::string>& missing) const;
@@ -89,6 +91,7 @@ class LoadTarget {
   std::map<std::string, pb::BucketConfig> existing_;
   std::map<std::string, int64_t> extended_ttls_;  // in seconds, for the buckets to be created
   std::vector<std::string> deletions_;            // that have begun, such as "the user shop"
+  bool has_waited_for_sites_ = false;
 };
 
 }  // namespace vordb

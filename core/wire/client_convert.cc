@@ -242,6 +242,8 @@ void to_pb(std::string_view key, ClientReply reply, pb::Response* message) {
       message->mutable_buckets()->set_member_count(reply.member_count);
       message->mutable_buckets()->set_disk_full(reply.is_disk_full);
       message->mutable_buckets()->set_site_delay_ms(reply.site_delay_ms);
+      message->mutable_buckets()->set_site(std::move(reply.value));
+      message->mutable_buckets()->set_lost_members(reply.lost_members);
       for (std::string& grant : reply.items)
         message->mutable_buckets()->add_grants(std::move(grant));
       break;

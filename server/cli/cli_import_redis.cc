@@ -119,9 +119,10 @@ class RedisImporter {
       require_importable_key();
     }
     try {
+      const uint32_t lost_members = client_.initial_buckets().lost_members();
       const uint64_t bucket_id = target_.prepare_bucket(bucket);
       copy_pages();
-      target_.require_same_bucket(bucket.name(), bucket_id);
+      target_.require_intact_bucket(bucket.name(), bucket_id, lost_members);
     } catch (CommandError& error) {
       target_.report_deletions(error);
       error.hint += " The import is incomplete; to start again, repeat the command with --replace.";

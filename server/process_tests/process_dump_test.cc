@@ -433,4 +433,23 @@ TEST_CASE("dump: counters stay unverified while a replica is down" * doctest::te
   CHECK((contents_of(f.node(3)) == records_of(lines)));
 }
 
+TEST_CASE("dump: a load does not resume after the loss of W members" *
+          doctest::test_suite("long")) {
+  Fixture f(3);
+  const std::string lines = counter_lines(3'000);
+  const auto load = [&](const std::string& w, const std::string& input) {
+    return fmt::format("load {} --bucket counters --into w{} --quorums {},1,3 --state {}", input, w,
+                       w, f.path("state" + w));
+  };
+  const std::string truncated = f.write("truncated", lines.substr(0, lines.size() - 5));
+  for (const char* w : {"1", "2"})
+    REQUIRE(f.shell(fmt::format("cat {} | cli {}", truncated, load(w, "-"))).exit_status == 1);
+  f.node(3).kill_hard();
+  succeed(f.node(), "cluster remove node3 --accept-loss --yes");
+  const std::string complete = f.write("in.jsonl", lines);
+  check_failure(run(f.node(), load("1", complete) + " --resume"), 7, "lost 1 of its members");
+  const ProgramResult resumed = run(f.node(), load("2", complete) + " --resume");
+  CHECK_MESSAGE(has_substring(resumed.err + resumed.out, "loaded 3000 keys"), resumed.err);
+}
+
 }  // namespace vordb::server::process_dump_test

@@ -83,7 +83,11 @@ class SimTool final : public ToolEnv {
   void remove(const std::string& path) override { files_.erase(path); }
   void inform(const std::string& text) override;
   void warn(const std::string& text) override { inform("warning: " + text); }
-  void require_confirmation(bool /*yes*/, const std::string& /*warning*/) override {}
+  void require_confirmation(bool /*yes*/, const std::string& /*warning*/) override {
+    was_confirmed = true;
+  }
+
+  bool was_confirmed = false;  // a command has asked for confirmation since this was last cleared
 
  private:
   class File;

@@ -144,8 +144,10 @@ void BackupDrill::record_key_loss(std::string_view bucket) {
 bool BackupDrill::run(const std::string& name, const std::function<bool()>& command,
                       Activity activity) {
   std::vector<uint32_t> machines = host_.machines_in_service();
+  const bool uses_any_site =
+      activity == Activity::kWrite || (activity == Activity::kTransfer && !is_winding_down_);
   std::erase_if(machines, [&](uint32_t machine) {
-    return (activity != Activity::kWrite && machine % scenario_.workload.sites != site_) ||
+    return (!uses_any_site && machine % scenario_.workload.sites != site_) ||
            !host_.accepts_clients(machine) || !host_.machine(machine).is_up();
   });
   if (!machines.empty()) {
@@ -357,7 +359,10 @@ bool BackupDrill::load(bool resumes) {
   if (has_old_keys_ && !resumes) {
     tool_.remove(kStateFile);  // a load that began before this write need not delete it
     const std::string key = absl::StrCat("o", load_attempts_ * std::size(kDrillWrites));
-    if (write_recent_key(kCopyBucket, type_, key)) old_keys_.push_back(key);
+    if (write_recent_key(kCopyBucket, type_, key)) {
+      old_keys_.push_back(key);
+      tool_.was_confirmed = false;
+    }
     // In a recovered cluster, the load must succeed, so its node must know the bucket.
     if (is_winding_down_) tool_.sleep_ms(4 * kDrillPauseMs);
   }
@@ -375,6 +380,8 @@ bool BackupDrill::load(bool resumes) {
                    : arguments.replace ? "load --replace"
                                        : "load",
                    command, Activity::kTransfer);
+  if (is_loaded_ && !old_keys_.empty() && !is_excused_ && !tool_.was_confirmed)
+    report("a load has replaced keys without confirmation");
   // A replacement does not know which requests of earlier attempts are still in flight.
   has_replaced_ |= arguments.replace;
   if (!has_replaced_ && !is_excused_ && absl::StrContains(tool_.last_outcome(), "another client"))

@@ -46,8 +46,8 @@ class BackupDrill {
   using Contents = std::map<std::string, Value>;
 
   ChoiceStream choices() { return chooser_.stream(StreamKind::kBackup); }
-  // Runs the command through a random node. Only a write can use another site than `site_`, and
-  // only a transfer is interrupted.
+  // Runs the command through a random node. Only a write, or a transfer amid faults, can use
+  // another site than `site_`. Only a transfer is interrupted.
   enum class Activity : uint8_t { kWrite, kTransfer, kOther };
   bool run(const std::string& name, const std::function<bool()>& command,
            Activity activity = Activity::kOther);
