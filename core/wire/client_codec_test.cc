@@ -295,7 +295,8 @@ TEST_CASE("client codec: encodes every kind of response") {
   CHECK(encode(reply).counter_value().saturated());
 
   reply.kind = ClientReply::Kind::kBuckets;
-  CHECK(encode(reply).has_buckets());
+  reply.value = "eu";
+  CHECK(encode(reply).buckets().site() == "eu");
   reply.buckets = {{"b", BucketType::kOrswot, 60, 3, 2, 1}};
   CHECK(encode(reply).buckets().buckets(0).type() == "orswot");
   CHECK(encode(reply).buckets().buckets(0).write_quorum() == 2);
