@@ -121,6 +121,7 @@ class Dumper final : RedisKeyReader {
                          "the user lacks the permission to read any bucket", "Grant it read:*.");
     for (const pb::BucketConfig& bucket : header.buckets()) check_read_quorum(bucket);
     header.set_cluster_token(client_.cluster_token(header.buckets(0)));
+    header.set_has_selection(!arguments_.buckets.empty());
     header.set_includes_users(arguments_.users);
     if (arguments_.users) {
       for (pb::DumpUser& user : client_.list_users()) *header.add_users() = std::move(user);
@@ -151,7 +152,8 @@ class Dumper final : RedisKeyReader {
                  "Connect to the same cluster, or start again without --resume.");
     }
     if (requested.includes_users() != header_.includes_users() ||
-        (!arguments_.buckets.empty() &&
+        requested.has_selection() != header_.has_selection() ||
+        (requested.has_selection() &&
          !std::ranges::equal(requested.buckets(), header_.buckets(), {}, &pb::BucketConfig::name,
                              &pb::BucketConfig::name)))
       fail_usage("the partial file has another selection of buckets or users",

@@ -62,7 +62,7 @@ class Loader {
     try {
       load_frames();
       for (const auto& [name, bucket] : reader_.buckets()) {
-        if (is_selected(name)) prepare_bucket(bucket);
+        if (is_selected(name)) prepare_bucket(bucket, /*has_records=*/false);
       }
       require_selected_buckets(reader_.buckets());
       verify_unverified_counters();
@@ -70,6 +70,9 @@ class Loader {
       if (arguments_.users) target_.load_users(reader_.header());
     } catch (CommandError& error) {
       target_.report_deletions(error);
+      // Nothing is left to resume, and the file would block the next attempt.
+      if (last_save_ms_ != 0 && prepared_.empty() && !arguments_.replace && !arguments_.resume)
+        env_.remove(arguments_.state_file);
       if (state_.prepared_buckets().empty()) throw;
       error.hint += " The load is incomplete; to continue it, repeat the command with --resume.";
       throw;
@@ -141,8 +144,7 @@ class Loader {
       if (prepared_.contains(config.name())) continue;
       const bool is_known = summary_ && summary_->records.contains(name);
       unprepared.push_back(
-          {config, is_known ? summary_->records.at(name) : RecordTotals{}, is_known || !summary_});
-      checked_.insert(config.name());
+          {config, is_known ? summary_->records.at(name) : RecordTotals{}, is_known});
     }
     target_.check_buckets(unprepared, conflict_remedy());
     if (arguments_.users && !reader_.header().includes_users())
@@ -155,10 +157,10 @@ class Loader {
                                   fmt::format("The dump has {} keys.", summary_->keys));
   }
 
-  void prepare_bucket(const pb::BucketConfig& source) {
+  void prepare_bucket(const pb::BucketConfig& source, bool has_records) {
     const pb::BucketConfig config = target_config(source);
     if (prepared_.contains(config.name())) return;
-    if (!checked_.contains(config.name())) target_.check_buckets({{config, {}}}, conflict_remedy());
+    if (!summary_) target_.check_buckets({{config, {}, has_records}}, conflict_remedy());
     if (prepared_.empty()) {
       state_.set_site(client_.initial_buckets().site());
       state_.set_lost_members(client_.initial_buckets().lost_members());
@@ -175,8 +177,9 @@ class Loader {
   void require_intact_buckets() {
     try {
       for (int i = 0; i < std::min(state_.bucket_ids_size(), state_.prepared_buckets_size()); ++i)
-        target_.require_intact_bucket(state_.prepared_buckets(i), state_.bucket_ids(i),
-                                      state_.lost_members());
+        target_.require_same_bucket(state_.prepared_buckets(i), state_.bucket_ids(i));
+      if (state_.write_quorum() != 0)
+        target_.require_no_loss(state_.lost_members(), state_.write_quorum());
     } catch (CommandError& error) {
       if (error.exit_status != kCliIncomplete) throw;
       state_.clear_prepared_buckets();  // --resume would not help
@@ -215,7 +218,9 @@ class Loader {
       BucketLoad load{target_config(source), {}};
       load.records.add(data);
       if (!summary_) target_.check_ttl(load);  // the records of a pipe were not known earlier
-      prepare_bucket(source);
+      prepare_bucket(source, /*has_records=*/true);
+      const uint32_t w = target_.write_quorum(data.bucket());
+      if (state_.write_quorum() == 0 || w < state_.write_quorum()) state_.set_write_quorum(w);
       load_frame(type_of(source), std::move(data));
       state_.set_frames(frames);
       state_.set_hash(hash);
@@ -275,7 +280,8 @@ class Loader {
         kCliUnknown, "UNVERIFIED",
         fmt::format("{} counters may have wrong values, because a replica is unreachable",
                     counter_count(state_.unverified_counters())),
-        "Restart or remove the node that `vordb-cli cluster members` shows as not connected.");
+        "Restart the node that `vordb-cli cluster members` shows as not connected. If it is lost, "
+        "remove it; with W=1, the load must then start again with --replace.");
   }
 
   static uint64_t hash_of(const pb::DumpData& data, uint64_t previous) {
@@ -300,8 +306,9 @@ class Loader {
     if (prepared_.empty()) return;
     require_same_site();
     if (client_.is_same_cluster(state_.prepared_buckets(0), state_.cluster_token())) return;
-    fail_usage(arguments_.state_file + " belongs to a load into another cluster",
-               "Connect to the same cluster, or delete the state file and start again.");
+    fail_usage(
+        arguments_.state_file + " belongs to a load into another cluster, or into a deleted bucket",
+        "Connect to the same cluster, or delete the state file and start again.");
   }
 
   void save_state() {
@@ -334,7 +341,6 @@ class Loader {
   pb::LoadState state_;
   uint64_t last_save_ms_ = 0;
   // Names in the target cluster.
-  std::set<std::string> checked_;
   std::set<std::string> prepared_;
   std::set<std::string> warned_;
   KeyCounter keys_;

@@ -79,6 +79,17 @@ std::set<std::string> missing_replicas(const pb::Response& response) {
   return {response.missing_replicas().begin(), response.missing_replicas().end()};
 }
 
+// The missing members may have counters of an earlier load, which would be added to the new ones.
+void require_complete_listing(const std::string& bucket, const std::set<std::string>& missing) {
+  if (missing.empty()) return;
+  throw CommandError(
+      kCliRejected, "UNAVAILABLE",
+      fmt::format("cannot verify that the bucket {} is empty, because these members do not "
+                  "respond, or their writes are overdue: {}",
+                  bucket, fmt::join(missing, ", ")),
+      "Start or remove them, or load this bucket under a new name with --bucket and --into.");
+}
+
 // An unset replication_n selects the node's default, which is not known here.
 int64_t replica_count(const pb::BucketConfig& bucket, int64_t members) {
   return bucket.replication_n() == 0 ? members : std::min(bucket.replication_n(), members);
@@ -199,14 +210,8 @@ std::string LoadTarget::check_bucket(const BucketLoad& load) {
     client_.wait_for_other_sites();
   std::set<std::string> missing;
   if (!is_empty(bucket, &missing)) return "is not empty";
-  if (missing.empty() || !load.may_have_records) return "";
-  // An earlier load may have written counters that would be added to the new ones.
-  throw CommandError(
-      kCliRejected, "UNAVAILABLE",
-      fmt::format("cannot verify that the bucket {} is empty, because these members do not "
-                  "respond, or their writes are overdue: {}",
-                  bucket.name(), fmt::join(missing, ", ")),
-      "Start or remove them, or load into a new bucket with --into.");
+  if (load.may_have_records) require_complete_listing(bucket.name(), missing);
+  return "";
 }
 
 void LoadTarget::check_buckets(const std::vector<BucketLoad>& loads, const std::string& remedy) {
@@ -353,8 +358,9 @@ void LoadTarget::require_no_earlier_keys(const pb::BucketConfig& bucket) {
     throw CommandError(
         kCliRejected, "CONFLICT",
         "the bucket " + bucket.name() + " was created elsewhere, and has keys or another type",
-        "Repeat the command; --replace deletes that bucket.");
+        "Repeat the command with --replace to delete that bucket.");
   if (options_.replace) require_members(missing);
+  require_complete_listing(bucket.name(), missing);
 }
 
 void LoadTarget::recreate_bucket(const pb::BucketConfig& bucket) {
@@ -423,20 +429,28 @@ uint64_t LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
   return client_.bucket_id(bucket).value_or(0);
 }
 
-void LoadTarget::require_intact_bucket(const std::string& bucket, uint64_t id,
-                                       uint32_t lost_members) {
+uint32_t LoadTarget::write_quorum(const std::string& bucket) const {
   const auto at = existing_.find(bucket);
-  if (at == existing_.end() || client_.bucket_id(at->second) != id)
-    throw CommandError(kCliIncomplete, "INCOMPLETE",
-                       "another client has deleted or flushed the bucket " + bucket,
-                       "Stop all other loads and clients that change it.");
+  return at == existing_.end() ? 1 : uint32_t(at->second.write_quorum());
+}
+
+void LoadTarget::require_same_bucket(const std::string& bucket, uint64_t id) {
+  if (const auto at = existing_.find(bucket);
+      at != existing_.end() && client_.bucket_id(at->second) == id)
+    return;
+  throw CommandError(kCliIncomplete, "INCOMPLETE",
+                     "another client has deleted or flushed the bucket " + bucket,
+                     "Stop all other loads and clients that change it.");
+}
+
+void LoadTarget::require_no_loss(uint32_t lost_members, uint32_t write_quorum) {
   client_.reload_buckets();
   const int64_t lost = int64_t(client_.initial_buckets().lost_members()) - lost_members;
-  if (lost < at->second.write_quorum()) return;
+  if (lost < write_quorum) return;
   throw CommandError(kCliIncomplete, "INCOMPLETE",
                      fmt::format("the cluster has lost {} of its members since the first write, so "
-                                 "the bucket {} (W={}) may lack some of the loaded data",
-                                 lost, bucket, at->second.write_quorum()),
+                                 "some data that was loaded with W={} may be missing",
+                                 lost, write_quorum),
                      "Wait until `vordb-cli check` reports no problem.");
 }
 

@@ -34,7 +34,7 @@ struct RecordTotals {
 struct BucketLoad {
   pb::BucketConfig config;
   RecordTotals records;          // as far as they are known
-  bool may_have_records = true;  // false if the whole dump has been read, and has none
+  bool may_have_records = true;  // if false, a replica that does not respond is ignored
 };
 
 class LoadTarget {
@@ -59,9 +59,13 @@ class LoadTarget {
   uint64_t prepare_bucket(const pb::BucketConfig& bucket);
   // Whether the bucket supports key expiration. Call prepare_bucket() first.
   bool has_ttl(const std::string& bucket) const;
-  // Fails if the bucket has been deleted or flushed since prepare_bucket() returned `id`, or may
-  // have lost acknowledged writes. `lost_members` is from the bucket list before the first write.
-  void require_intact_bucket(const std::string& bucket, uint64_t id, uint32_t lost_members);
+  // Call prepare_bucket() first.
+  uint32_t write_quorum(const std::string& bucket) const;
+  // Fails if the bucket has been deleted or flushed since prepare_bucket() returned `id`.
+  void require_same_bucket(const std::string& bucket, uint64_t id);
+  // Fails if writes that were acknowledged by `write_quorum` replicas may have been lost.
+  // `lost_members` is from the bucket list before the first of them.
+  void require_no_loss(uint32_t lost_members, uint32_t write_quorum);
   // Creates the users listed in the dump header. Skips a user if an identical one already exists.
   void load_users(const pb::DumpHeader& header);
 

@@ -233,7 +233,7 @@ void load_lists(BulkClient& client, const std::string& bucket, std::vector<ListP
           fmt::format("cannot continue the list {} in the bucket {}, because a replica is "
                       "unreachable or the list has lost elements",
                       parts[0].record->key(), bucket),
-          "Restart or remove any node that `vordb-cli cluster members` shows as not connected, and "
+          "Restart any node that `vordb-cli cluster members` shows as not connected, and "
           "stop all clients that write to the bucket.");
     } else {
       env.sleep_ms(500);

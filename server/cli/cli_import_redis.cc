@@ -122,7 +122,8 @@ class RedisImporter {
       const uint32_t lost_members = client_.initial_buckets().lost_members();
       const uint64_t bucket_id = target_.prepare_bucket(bucket);
       copy_pages();
-      target_.require_intact_bucket(bucket.name(), bucket_id, lost_members);
+      target_.require_same_bucket(bucket.name(), bucket_id);
+      target_.require_no_loss(lost_members, target_.write_quorum(bucket.name()));
     } catch (CommandError& error) {
       target_.report_deletions(error);
       error.hint += " The import is incomplete; to start again, repeat the command with --replace.";

@@ -177,7 +177,7 @@ TEST_CASE("dump: a corrupt file causes no write, and a truncated pipe can be res
 
   const auto resume_dump = [&](NodeProcess& node, const std::string& dump) {
     f.write("resumed.partial", dump.substr(0, dump.size() * 2 / 3));
-    return run(node, "dump --yes --resume -o " + f.path("resumed"));
+    return run(node, "dump counters --yes --resume -o " + f.path("resumed"));
   };
   CHECK(resume_dump(other.node(), bytes).exit_status == 2);
   const ProgramResult deleted = resume_dump(f.node(), bytes);
@@ -185,8 +185,9 @@ TEST_CASE("dump: a corrupt file causes no write, and a truncated pipe can be res
   CHECK(has_substring(deleted.err, "counters was deleted during the dump"));
   const std::string current = succeed(f.node(), "dump counters");
   f.write("resumed.partial", current);
-  check_failure(run(f.node(), "dump __default_lww__ --yes --resume -o " + f.path("resumed")), 2,
-                "another selection");
+  for (const std::string selection : {"dump", "dump __default_lww__"})
+    check_failure(run(f.node(), selection + " --yes --resume -o " + f.path("resumed")), 2,
+                  "another selection");
   CHECK(resume_dump(f.node(), current).exit_status == 0);
   CHECK((read_file(f.path("resumed")) == current));
 }
@@ -444,9 +445,16 @@ TEST_CASE("dump: a load does not resume after the loss of W members" *
   const std::string truncated = f.write("truncated", lines.substr(0, lines.size() - 5));
   for (const char* w : {"1", "2"})
     REQUIRE(f.shell(fmt::format("cat {} | cli {}", truncated, load(w, "-"))).exit_status == 1);
+  const std::string full = f.write("full", succeed(f.node(), "dump w1 __default_lww__"));
+  succeed(f.node(), "bucket create empty --type pn_counter");
   f.node(3).kill_hard();
+  check_failure(run(f.node(), f.load(full) + " --bucket w1 --into empty"), 3, "cannot verify");
+  const auto piped =
+      f.shell(fmt::format("cat {} | cli {} --bucket __default_lww__", full, f.load("-")));
+  CHECK_MESSAGE(piped.exit_status == 0, piped.err);
   succeed(f.node(), "cluster remove node3 --accept-loss --yes");
   const std::string complete = f.write("in.jsonl", lines);
+  succeed(f.node(), "bucket update w1 --w 2");
   check_failure(run(f.node(), load("1", complete) + " --resume"), 7, "lost 1 of its members");
   const ProgramResult resumed = run(f.node(), load("2", complete) + " --resume");
   CHECK_MESSAGE(has_substring(resumed.err + resumed.out, "loaded 3000 keys"), resumed.err);
