@@ -430,8 +430,7 @@ uint64_t LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
 }
 
 uint32_t LoadTarget::write_quorum(const std::string& bucket) const {
-  const auto at = existing_.find(bucket);
-  return at == existing_.end() ? 1 : uint32_t(at->second.write_quorum());
+  return uint32_t(existing_.at(bucket).write_quorum());
 }
 
 void LoadTarget::require_same_bucket(const std::string& bucket, uint64_t id) {
