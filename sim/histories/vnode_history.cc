@@ -709,6 +709,8 @@ void VnodeHistory::purge(NodeNumber at) {
 namespace {
 
 constexpr int kRounds = 100;  // with some knobs, a scan advances by one record per page
+// After this time, all keys with a TTL have expired and any owner may purge them.
+constexpr uint64_t kCollectionDelayMs = 2 * VnodeHarness::kTtlMs + 200'000;
 
 }  // namespace
 
@@ -748,7 +750,7 @@ std::string VnodeHistory::remove_other_owners(NodeNumber at) {
   }
   harness_.apply_configuration(at);
   if (chooser_.below(2) == 0) harness_.restart(at);
-  harness_.advance_time(2 * VnodeHarness::kTtlMs + 200'000);
+  harness_.advance_time(kCollectionDelayMs);
   std::string error;
   for (int round = 0; round < kRounds; ++round) {
     harness_.poll(at);
@@ -763,7 +765,7 @@ std::string VnodeHistory::remove_other_owners(NodeNumber at) {
 }
 
 std::string VnodeHistory::converge() {
-  harness_.advance_time(2 * VnodeHarness::kTtlMs + 200'000);
+  harness_.advance_time(kCollectionDelayMs);
   std::string error;
   for (int round = 0; round < kRounds; ++round) {
     harness_.quiesce(3);

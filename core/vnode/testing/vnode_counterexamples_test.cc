@@ -36,6 +36,16 @@ using Members = std::vector<std::string>;
 constexpr uint32_t kNodes[] = {1, 2, 3};
 constexpr uint64_t kPurgeStaggerMs = 200'000;  // long enough for any owner to purge
 
+// Node 2 adds two elements. Only the packets of the second are in flight.
+void add_after_dropped_write(VnodeHarness& harness) {
+  harness.quiesce();
+  harness.add(2, "s", {"gone"});
+  harness.run_until_idle(2);
+  harness.drop_packets();
+  harness.add(2, "s", {"kept"});
+  harness.run_until_idle(2);
+}
+
 bool is_announcement(const VnodeHarness::Packet& packet) {
   return parse_packet(packet).has_announcement();
 }
@@ -75,12 +85,7 @@ TEST_CASE("D3: a read repair received before a wipe does not cause permanent div
 
 TEST_CASE("D9: contexts that reference a lost dot are stripped once its replica is sealed") {
   VnodeHarness harness(3);
-  harness.quiesce();
-  harness.add(2, "s", {"gone"});
-  harness.run_until_idle(2);
-  harness.drop_packets();
-  harness.add(2, "s", {"kept"});
-  harness.run_until_idle(2);
+  add_after_dropped_write(harness);
   harness.drop_packets_to(3);
   harness.deliver_all();
   CHECK(harness.members(1, "s") == Members{"kept"});
@@ -94,12 +99,7 @@ TEST_CASE("D9: the last owner seals a removed member's IDs, even if it restarts 
   for (const bool restarts : {false, true}) {
     CAPTURE(restarts);
     VnodeHarness harness(2);
-    harness.quiesce();
-    harness.add(2, "s", {"gone"});
-    harness.run_until_idle(2);
-    harness.drop_packets();
-    harness.add(2, "s", {"kept"});
-    harness.run_until_idle(2);
+    add_after_dropped_write(harness);
     harness.deliver_all();
     REQUIRE(harness.vnode(1).unstripped_entries() == 1);
     harness.remove_member(2);
