@@ -31,6 +31,12 @@ struct CommandError : std::runtime_error {
         code(std::move(error_code)),
         hint(std::move(remedy)) {}
 
+  // Appends a sentence. The hints of a node do not end with a period.
+  void add_hint(const std::string& sentence) {
+    if (!hint.empty()) hint += hint.ends_with('.') ? " " : ". ";
+    hint += sentence;
+  }
+
   int exit_status;   // a CliExit
   std::string code;  // empty if the error has been printed already
   std::string hint;

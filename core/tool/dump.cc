@@ -44,9 +44,9 @@ class Dumper final : RedisKeyReader {
       writer_->write_trailer(totals());
     } catch (CommandError& error) {
       if (error.code == "UNAVAILABLE" && arguments_.r != 1)
-        error.hint += " If too few replicas are left for the read quorum, pass --r 1.";
+        error.add_hint("If too few replicas are left for the read quorum, pass --r 1.");
       if (file_ && has_header && arguments_.format != "jsonl")
-        error.hint += " To continue the dump, repeat the command with --resume.";
+        error.add_hint("To continue the dump, repeat the command with --resume.");
       throw;
     }
     const std::vector<std::string> warnings = trailer_warnings(totals());

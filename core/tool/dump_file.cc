@@ -165,7 +165,8 @@ void DumpWriter::write_bytes(std::string_view bytes) {
 void DumpWriter::flush() {
   if (out_.flush()) return;
   throw CommandError(kCliDumpError, "IO_ERROR",
-                     "cannot write the dump: " + std::generic_category().message(errno));
+                     "cannot write the dump: " + std::generic_category().message(errno),
+                     errno == ENOSPC ? "Free up disk space." : "");
 }
 
 DumpReader::DumpReader(std::istream& in) : in_(in) {

@@ -5,6 +5,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <functional>
 #include <istream>
 #include <map>
 #include <memory>
@@ -60,7 +61,7 @@ class Loader {
     }
     check_target();
     try {
-      load_frames();
+      advise_replacement_on_loss([&] { load_frames(); });
       for (const auto& [name, bucket] : reader_.buckets()) {
         if (is_selected(name)) prepare_bucket(bucket, /*has_records=*/false);
       }
@@ -74,7 +75,7 @@ class Loader {
       if (last_save_ms_ != 0 && prepared_.empty() && !arguments_.replace && !arguments_.resume)
         env_.remove(arguments_.state_file);
       if (state_.prepared_buckets().empty()) throw;
-      error.hint += " The load is incomplete; to continue it, repeat the command with --resume.";
+      error.add_hint("The load is incomplete; to continue it, repeat the command with --resume.");
       throw;
     }
     env_.remove(arguments_.state_file);
@@ -175,15 +176,21 @@ class Loader {
   }
 
   void require_intact_buckets() {
-    try {
+    advise_replacement_on_loss([&] {
       for (int i = 0; i < std::min(state_.bucket_ids_size(), state_.prepared_buckets_size()); ++i)
         target_.require_same_bucket(state_.prepared_buckets(i), state_.bucket_ids(i));
       if (state_.write_quorum() != 0)
         target_.require_no_loss(state_.lost_members(), state_.write_quorum());
+    });
+  }
+
+  void advise_replacement_on_loss(const std::function<void()>& step) {
+    try {
+      step();
     } catch (CommandError& error) {
       if (error.exit_status != kCliIncomplete) throw;
       state_.clear_prepared_buckets();  // --resume would not help
-      error.hint += " Then start again with --replace instead of --resume.";
+      error.add_hint("Then start again with --replace instead of --resume.");
       throw;
     }
   }

@@ -319,7 +319,7 @@ void LoadTarget::report_deletions(CommandError& error) {
       fmt::format("--replace may already have deleted some or all of the earlier data of {}.",
                   fmt::join(deletions_, ", "));
   if (error.code.empty()) return env_.warn(text);
-  error.hint += " " + text;
+  error.add_hint(text);
 }
 
 void LoadTarget::delete_keys(const pb::BucketConfig& bucket) {

@@ -155,9 +155,47 @@ struct ListPart {
   const pb::DumpRecord* record;
   bool is_uncertain;  // the list may have another length than length()
   size_t written = 0;
+  bool is_short = false;  // the list had less than length() elements when it was last read
 
   uint64_t length() const { return record->list_offset() + written; }
 };
+
+[[noreturn]] void fail_list(const ListPart& part, const std::string& bucket, const char* problem) {
+  throw CommandError(
+      kCliIncomplete, "INCOMPLETE",
+      fmt::format("the list {} in the bucket {} {}", part.record->key(), bucket, problem),
+      "Stop all clients that write to the bucket.");
+}
+
+pb::Request read_list(const ListPart& part, const std::string& bucket,
+                      std::initializer_list<std::string_view> command) {
+  pb::Request request = redis_request(bucket, part.record->key(), command);
+  request.mutable_redis()->set_all_replicas(true);
+  return request;
+}
+
+// Takes parts whose list is longer than expected, each with the number of its elements that the
+// list seems to have. These count as written only if the last one is equal to the record's.
+void skip_written_elements(BulkClient& client, const std::string& bucket,
+                           const std::vector<std::pair<ListPart*, size_t>>& grown) {
+  std::vector<pb::Request> requests;
+  requests.reserve(grown.size());
+  for (const auto& [part, count] : grown) {
+    const std::string index = std::to_string(part->record->list_offset() + count - 1);
+    requests.push_back(read_list(*part, bucket, {"LINDEX", "", index}));
+  }
+  client.run(requests, [&](size_t index, const pb::Response& response) {
+    const auto [part, count] = grown[index];
+    require_redis_write(response, bucket, part->record->key());
+    const std::string &reply = response.value().value(), &last = part->record->list(int(count - 1));
+    // The list may have expired.
+    if (!response.missing_replicas().empty() || reply == "$-1\r\n") return;
+    if (reply != fmt::format("${}\r\n{}\r\n", last.size(), last))
+      fail_list(*part, bucket, "has an element that another client has written");
+    part->written = count;
+    part->is_uncertain = false;
+  });
+}
 
 // Continues each uncertain part from the length of its list. The second read follows the first
 // after a timeout, as in verify_counters(). Returns false if a replica did not respond.
@@ -168,8 +206,7 @@ bool read_list_lengths(BulkClient& client, const std::string& bucket,
   for (ListPart& part : parts) {
     if (!part.is_uncertain) continue;
     read.push_back(&part);
-    requests.push_back(redis_request(bucket, part.record->key(), {"LLEN", ""}));
-    requests.back().mutable_redis()->set_all_replicas(true);
+    requests.push_back(read_list(part, bucket, {"LLEN", ""}));
   }
   if (read.empty()) return true;
   std::vector<uint64_t> lengths(read.size());
@@ -183,11 +220,18 @@ bool read_list_lengths(BulkClient& client, const std::string& bucket,
   if (!is_complete) return false;
   client.wait_for_requests_in_flight();
   client.run(requests, take);
-  for (size_t i = 0; is_complete && i < read.size(); ++i) {
-    if (lengths[i] > read[i]->length()) read[i]->written += lengths[i] - read[i]->length();
-    read[i]->is_uncertain = false;
+  if (!is_complete) return false;
+  std::vector<std::pair<ListPart*, size_t>> grown;
+  for (size_t i = 0; i < read.size(); ++i) {
+    ListPart& part = *read[i];
+    part.is_short = lengths[i] < part.length();
+    part.is_uncertain = lengths[i] > part.length();
+    if (part.is_uncertain)
+      grown.emplace_back(&part, std::min<uint64_t>(lengths[i] - part.record->list_offset(),
+                                                   item_count(*part.record)));
   }
-  return is_complete;
+  skip_written_elements(client, bucket, grown);
+  return true;
 }
 
 // Sends the next request of each list. Returns true if any has succeeded.
@@ -228,13 +272,13 @@ void load_lists(BulkClient& client, const std::string& bucket, std::vector<ListP
     if (has_progress) {
       progress_ms = env.steady_ms();
     } else if (env.steady_ms() - progress_ms >= 1000 * client.retry_seconds()) {
+      if (is_read && parts[0].is_short) fail_list(parts[0], bucket, "has lost elements");
       throw CommandError(
           kCliUnknown, "UNVERIFIED",
-          fmt::format("cannot continue the list {} in the bucket {}, because a replica is "
-                      "unreachable or the list has lost elements",
+          fmt::format("cannot continue the list {} in the bucket {}, because a replica does not "
+                      "respond",
                       parts[0].record->key(), bucket),
-          "Restart any node that `vordb-cli cluster members` shows as not connected, and "
-          "stop all clients that write to the bucket.");
+          "Restart any node that `vordb-cli cluster members` shows as not connected.");
     } else {
       env.sleep_ms(500);
     }

@@ -126,7 +126,8 @@ class RedisImporter {
       target_.require_no_loss(lost_members, target_.write_quorum(bucket.name()));
     } catch (CommandError& error) {
       target_.report_deletions(error);
-      error.hint += " The import is incomplete; to start again, repeat the command with --replace.";
+      error.add_hint(
+          "The import is incomplete; to start again, repeat the command with --replace.");
       throw;
     }
     return print_summary();
@@ -308,7 +309,7 @@ class RedisImporter {
         value += reply_text(*part);
       }
       // GETRANGE does not distinguish an empty string from a missing key.
-      if (value.empty() && source_.call({"PTTL", key.name()})->integer == -2) return false;
+      if (value.empty() && !exists(key)) return false;
       if (value == previous) return add_string(key, std::move(value));
       previous = std::move(value);
     }
@@ -356,8 +357,13 @@ class RedisImporter {
       has_members = has_members || !page.items.empty();
       cursor = page.cursor;
     } while (cursor != "0");
+    // The scan of a missing key ends like a complete one.
+    if (has_members && !exists(key))
+      return skip_key(key.name(), "was deleted while being read"), false;
     return has_members;
   }
+
+  bool exists(const SourceKey& key) { return source_.call({"PTTL", key.name()})->integer != -2; }
 
   // Returns false if the key was skipped, as do the following functions.
   bool check_reply(const SourceKey& key, const redisReply& reply, std::string_view command) {

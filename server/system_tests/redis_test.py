@@ -494,7 +494,8 @@ class TransferTest(RedisTest):
         port = self.start_redis()
         source = self.connect(port)
         source.pipeline([["HSET", "session", "a", 1, "token", 2], ["HSET", "plain", "a", 1],
-                         ["SET", "changing", "v" * 1_000_000], ["RPUSH", "queue", *range(3000)]])
+                         ["SET", "changing", "v" * 1_000_000], ["RPUSH", "queue", *range(3000)],
+                         ["SADD", "deleted", *range(3000)]])
         changes = iter(range(1000))
 
         def emulate(command, reply):
@@ -507,6 +508,8 @@ class TransferTest(RedisTest):
                 source.call("SETRANGE", "changing", 0, next(changes))
             if command[0] == b"LRANGE":
                 source.call("LPOP", "queue")
+            if command[0] == b"SSCAN":
+                source.call("DEL", "deleted")
             return None
 
         (node,) = self.start_cluster(1)
@@ -514,7 +517,26 @@ class TransferTest(RedisTest):
         self.assertIn('the hash "session" has fields with a TTL', output)
         self.assertIn('skipped the key "changing"', output)
         self.assertIn('skipped the key "queue"', output)
+        self.assertIn('skipped the key "deleted"', output)
         self.assertNotIn("plain", output)
+        self.assertEqual(contents(self.connect(node.redis_port)).keys(), {b"session", b"plain"})
+
+    def test_import_detects_a_second_writer_of_a_list(self):
+        port = self.start_redis()
+        self.connect(port).call("RPUSH", "queue", *range(9500))
+        (node,) = self.start_cluster(1)
+        target = self.connect(node.redis_port)
+
+        def interfere(command, _):
+            if command[0] == b"LRANGE" and pending and target.call("EXISTS", "queue"):
+                target.call(*pending.pop())
+
+        url = f"redis://127.0.0.1:{self.start_proxy(port, interfere)}"
+        for write, problem in [(["RPUSH", "queue", "foreign"], "an element that"), (["LPOP", "queue"], "lost elements")]:
+            pending = [write]
+            output = node.cli("--timeout-ms", 2500, "import-redis", url, "--retry-seconds", 1, status=7)
+            self.assertRegex(output, f"{problem}(.|\n)*--replace")
+            target.call("FLUSHDB")
 
     def test_import_hides_a_password_in_the_url(self):
         (node,) = self.start_cluster(1)
