@@ -275,6 +275,7 @@ void Dispatcher::on_peer_update(NodeNumber from, const Announcer::PeerUpdate& up
   // Sealing closes the gaps that lost mutations left in the vnode clock (D9), which makes the
   // causality metadata of more entries redundant (D6).
   if (StabilityTracker(*this).try_seal_retired_replicas()) collector().begin_strips();
+  if (update.has_restarted) catch_up().cancel_request_to(from);
   catch_up().maybe_queue(from, update.is_first);
   catch_up().advance();
   StabilityTracker(*this).update_stable_time();

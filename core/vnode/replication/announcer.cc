@@ -129,6 +129,7 @@ std::optional<Announcer::PeerUpdate> Announcer::receive(const pb::PeerMessage& m
                         ? !vnode.peers.has_site_peer(vnode.roles)
                         : vnode.peers.empty();
   update.is_merging = announcement.merging();
+  update.has_restarted = previous && previous->replica != from;
   for (const crdt::VnodeClock::Replica& replica : view.clock.replicas()) {
     if (previous && view.clock.highest_of(replica.id) > previous->clock.highest_of(replica.id))
       update.active_replicas.push_back(replica.id);

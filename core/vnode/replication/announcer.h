@@ -54,8 +54,9 @@ class Announcer : Component {
   // What an announcement has revealed.
   struct PeerUpdate {
     PeerView view;
-    bool is_first = false;    // no announcement had arrived since this vnode started
-    bool is_merging = false;  // the peer has received mutations that are not in its clock yet
+    bool is_first = false;       // no announcement had arrived since this vnode started
+    bool is_merging = false;     // the peer has received mutations that are not in its clock yet
+    bool has_restarted = false;  // the peer's previous announcement had another replica ID
     // The replicas from which the peer has received mutations since its previous announcement.
     std::vector<crdt::ReplicaId> active_replicas;
   };

@@ -198,7 +198,7 @@ TEST_CASE("D18: a few large values are not gossiped again and again while the li
   CHECK(harness.divergence() == "");
 }
 
-TEST_CASE("D18: a catch-up ends when its source stops responding") {
+TEST_CASE("D18: a catch-up recovers when its source stops responding or restarts") {
   VnodeHarness harness(2);
   harness.quiesce();
   for (int i = 0; i < 100; ++i) harness.increment(1, "k", 1);
@@ -207,9 +207,12 @@ TEST_CASE("D18: a catch-up ends when its source stops responding") {
   harness.run_rounds(
       1, [](const VnodeHarness::Packet& packet, const auto&) { return packet.from == 1; });
   CHECK(harness.vnode(2).is_catching_up());
-  harness.advance_time(4000);  // a request times out after three sync intervals of 1 s
-  harness.poll(2);
-  CHECK_FALSE(harness.vnode(2).is_catching_up());
+  SUBCASE("timeout") {
+    harness.advance_time(4000);  // a request times out after three sync intervals of 1 s
+    harness.poll(2);
+    CHECK_FALSE(harness.vnode(2).is_catching_up());
+  }
+  SUBCASE("restart") { harness.restart(1); }
   harness.quiesce(1);
   CHECK(harness.counter_value(2, "k") == 100);
 }

@@ -93,6 +93,12 @@ void CatchUp::maybe_queue(NodeNumber peer, bool is_first) {
   state.session = {Phase::kQueued, peer, next_deadline_us(peer), {}};
 }
 
+// A timeout would count as the latency of the link, and lengthen the following timeouts (S9).
+void CatchUp::cancel_request_to(NodeNumber peer) {
+  const CatchUpState::Session& session = state_.catch_up_.session;
+  if (session.phase == Phase::kRequested && session.source == peer) stop();
+}
+
 void CatchUp::record_batch(NodeNumber peer, const pb::Updates& updates) {
   CatchUpState::Session& session = state_.catch_up_.session;
   crdt::VnodeClock dots;

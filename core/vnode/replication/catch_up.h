@@ -30,6 +30,8 @@ class CatchUp : Component {
   // Queues a catch-up if the peer's latest announcement shows that this vnode has a backlog.
   // `is_first` is true for the first announcement received since this vnode started.
   void maybe_queue(NodeNumber peer, bool is_first);
+  // Abandons a request to a peer that has restarted, and will therefore not respond.
+  void cancel_request_to(NodeNumber peer);
   // Records the arrival of a batch of mutations from a peer. Call before merging the batch.
   void record_batch(NodeNumber peer, const pb::Updates& updates);
   // Requests the next batch if the vnode is ready for it, or ends a catch-up that is complete or
