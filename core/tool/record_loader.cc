@@ -191,7 +191,7 @@ void skip_written_elements(BulkClient& client, const std::string& bucket,
     // The list may have expired.
     if (!response.missing_replicas().empty() || reply == "$-1\r\n") return;
     if (reply != fmt::format("${}\r\n{}\r\n", last.size(), last))
-      fail_list(*part, bucket, "has an element that another client has written");
+      fail_list(*part, bucket, "has been changed by another client");
     part->written = count;
     part->is_uncertain = false;
   });
@@ -272,7 +272,8 @@ void load_lists(BulkClient& client, const std::string& bucket, std::vector<ListP
     if (has_progress) {
       progress_ms = env.steady_ms();
     } else if (env.steady_ms() - progress_ms >= 1000 * client.retry_seconds()) {
-      if (is_read && parts[0].is_short) fail_list(parts[0], bucket, "has lost elements");
+      if (is_read && parts[0].is_short)
+        fail_list(parts[0], bucket, "has lost elements, or has reached the TTL of the bucket");
       throw CommandError(
           kCliUnknown, "UNVERIFIED",
           fmt::format("cannot continue the list {} in the bucket {}, because a replica does not "

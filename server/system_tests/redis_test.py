@@ -532,7 +532,7 @@ class TransferTest(RedisTest):
                 target.call(*pending.pop())
 
         url = f"redis://127.0.0.1:{self.start_proxy(port, interfere)}"
-        for write, problem in [(["RPUSH", "queue", "foreign"], "an element that"), (["LPOP", "queue"], "lost elements")]:
+        for write, problem in [(["RPUSH", "queue", "foreign"], "another client"), (["LPOP", "queue"], "lost elements")]:
             pending = [write]
             output = node.cli("--timeout-ms", 2500, "import-redis", url, "--retry-seconds", 1, status=7)
             self.assertRegex(output, f"{problem}(.|\n)*--replace")
