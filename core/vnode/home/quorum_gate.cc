@@ -408,8 +408,10 @@ crdt::VnodeClock QuorumGate::receive(HomeStatus&& status) {
 void QuorumGate::receive(HomeProbe probe) {
   if (vnode.is_erased()) return;
   // A grant to a home with a wrong clock would delay its successor until that time.
-  if (probe.bound_ms > vnode.time.at(turn.env.clock.now()).ms() + turn.options.max_clock_drift_ms +
-                           (kGrantMs << kMaxGrantDoublings))
+  // Two tolerated clocks can err in opposite directions.
+  const uint64_t tolerance_ms = NodeOptions::hlc_tolerance_ms(turn.options.max_clock_drift_ms);
+  if (probe.bound_ms >
+      vnode.time.at(turn.env.clock.now()).ms() + tolerance_ms + (kGrantMs << kMaxGrantDoublings))
     probe.bound_ms = 0;
   if (probe.required_ms != 0) vnode.time.observe_read(probe.required_ms, turn.env.clock.now());
   // A restart moves the HLC to the durable bound, so the next home learns of a grant even then.
