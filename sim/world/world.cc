@@ -585,6 +585,7 @@ void World::boot(uint32_t index) {
   record_clock_lead(int64_t(max_hlc_upper_bound_ms(node.disk())) -
                     int64_t(machines_[0].node->time().true_ms()));
   machine.last_boot_us = now_us_;
+  machine.pending_user_changes = 0;
   const uint32_t failed = machine.failed_boots;
   node.boot();
   if (node.is_up()) {
@@ -977,6 +978,11 @@ std::pair<Property, std::string> World::advance_probe() {
   if (now_us_ < last_unhealthy_us_ + recovery_time_us(scenario_) ||
       now_us_ < std::min(phase_since_us_, last_membership_change_us_) + 3'000'000)
     return {Property::kHealthAccurate, "a member has just failed"};
+  // The inspection expects the permissions that it finds at its start.
+  for (const Machine& machine : machines_) {
+    if (machine.node->is_up() && machine.pending_user_changes != 0)
+      return {Property::kResponseWithinDeadline, "a user change is waiting for its response"};
+  }
   inspection_.start(serving_machines());
   inspection_.poll();
   return {Property::kResponseWithinDeadline, inspection_.is_running() ? "an inspection runs" : ""};
@@ -1254,6 +1260,7 @@ void World::change_users() {
     trace_operator(absl::StrCat("user change ", change.request - kFirstUserRequest, " at ",
                                 machine_name(node.number()), ": ", user_change_text(change.user)));
     user_oracle_.on_request(change, *known);
+    ++machines_[node.number()].pending_user_changes;
     node.change_cluster(change);
   }
 }
@@ -1263,6 +1270,7 @@ void World::on_user_change_response(uint32_t node, const ClusterChangeReply& rep
                                     const std::vector<std::string>& unconfirmed_members) {
   trace_operator(absl::StrCat("user change ", reply.request - kFirstUserRequest, ": ",
                               reply.error ? reply.error->message : "ok"));
+  --machines_[node].pending_user_changes;
   if (!owed().has_unique_members) return findings_.record_excuse(Property::kUserChangesConsistent);
   uint64_t in_use = UINT64_MAX;
   for (const Shard& shard : machine(node).shards()) {

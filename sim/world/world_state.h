@@ -69,6 +69,7 @@ struct WorldState {
     size_t known_members = 0;                // including the removed ones
     uint64_t last_join_us = 0;               // when `known_members` last changed
     uint32_t failed_boots = 0;               // consecutive failures to start
+    uint32_t pending_user_changes = 0;       // requests to its process without a response
     std::pair<uint64_t, uint64_t> inspected_digest{0, 0};  // the disk digest at the last inspection
 
     uint64_t stopping_since_us = 0;
