@@ -231,7 +231,7 @@ bool read_list_lengths(BulkClient& client, const std::string& bucket,
                                                    item_count(*part.record)));
   }
   skip_written_elements(client, bucket, grown);
-  return true;
+  return std::ranges::none_of(read, [](const ListPart* part) { return part->is_uncertain; });
 }
 
 // Sends the next request of each list. Returns true if any has succeeded.
@@ -260,7 +260,8 @@ bool append_to_lists(BulkClient& client, const std::string& bucket, std::vector<
 void load_lists(BulkClient& client, const std::string& bucket, std::vector<ListPart> parts) {
   ToolEnv& env = client.env();
   for (uint64_t progress_ms = env.steady_ms(); !parts.empty();) {
-    const auto remove_finished = [&, now_ms = env.wall_ms()] {
+    const auto remove_finished = [&] {
+      const uint64_t now_ms = env.wall_ms();
       return std::erase_if(parts, [&](const ListPart& part) {
                return part.written >= item_count(*part.record) || has_expired(*part.record, now_ms);
              }) != 0;
