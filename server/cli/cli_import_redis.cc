@@ -344,8 +344,10 @@ class RedisImporter {
     const std::string_view command = key.type->page_command;
     PageSizer sizer(key.bytes.value_or(0) / key.items);
     bool has_members = false;
+    size_t pages = 0;
     std::string cursor = "0";
     do {
+      ++pages;
       source_.check_periodically();
       const RedisReply reply =
           source_.try_call({command, key.name(), cursor, "COUNT",
@@ -358,9 +360,11 @@ class RedisImporter {
       cursor = page.cursor;
     } while (cursor != "0");
     // The scan of a missing key ends like a complete one.
-    if (has_members && !exists(key))
-      return skip_key(key.name(), "was deleted while being read"), false;
-    return has_members;
+    if (!has_members || pages == 1 || exists(key)) return has_members;
+    const uint64_t expires_at = key.header.expires_at();
+    if (expires_at == 0 || expires_at > io::SystemClock().wall_ms())
+      skip_key(key.name(), "was deleted while being read");
+    return false;
   }
 
   bool exists(const SourceKey& key) { return source_.call({"PTTL", key.name()})->integer != -2; }
