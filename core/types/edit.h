@@ -12,6 +12,7 @@
 #include "absl/container/inlined_vector.h"
 #include "core/api/client_api.h"
 #include "core/api/script_progress.h"
+#include "core/base/box.h"
 #include "core/crdt/key_state.h"
 #include "core/crdt/vnode_clock.h"
 #include "core/types/layout.h"

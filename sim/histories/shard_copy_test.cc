@@ -9,8 +9,10 @@
 
 #include "core/base/tick.h"
 #include "core/cluster/config/configuration.h"
+#include "core/crdt/key_state.h"
 #include "core/env/testing/null_env.h"
 #include "core/shard/shard.h"
+#include "core/storage/causal_token.h"
 #include "core/vnode/testing/memory_disk.h"
 #include "proto/peer.pb.h"
 #include "sim/histories/cluster_harness.h"
