@@ -233,7 +233,8 @@ int compact_node(Cli& cli, const ActivityOptions& options) {
 void print_scrub(Cli& cli, const Json& scrub, bool lists_partitions, const Json& since_ms = 0) {
   const Json& partitions = scrub.at("partitions");
   if (partitions.empty()) {
-    cli.out << "this node has no partition with other replicas\n";
+    cli.out << "this node has no partition to verify: none has other replicas, or all are being "
+               "rebuilt\n";
     return;
   }
   if (lists_partitions) {

@@ -100,7 +100,8 @@ void Maintenance::log_removal(Context& ctx) {
               ? "this member was replaced by another disk with the same name; "
                 "its data is kept but no longer served"
               : "this node is no longer a member of its cluster; keep it running until the members "
-                "no longer list it. Its data is kept but no longer served. To export it, run "
+                "no longer list it. Data that it has not handed off is kept but no longer served. "
+                "To export it, run "
                 "`vordb-cli cluster force` on this "
                 "node, which creates a separate cluster, and then `vordb-cli dump --r 1`");
 }

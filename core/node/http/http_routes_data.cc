@@ -43,7 +43,7 @@ struct Parameters {
       return "r must be an integer from 1 to 255";
     text = target.parameter("limit");
     if (text != nullptr && !parse_number(*text, std::numeric_limits<uint32_t>::max(), &limit)) {
-      return "limit must be an integer from 1 to 4294967295";
+      return "limit must be a positive 32-bit integer";
     }
     text = target.parameter("expires_at");
     if (text != nullptr && !parse_number(*text, UINT64_MAX, &expires_at_ms))

@@ -202,7 +202,8 @@ std::string AdminService::not_serving_reason(const std::string& state,
     return cluster::member_by_id(configuration, options_.node_id)
                ? "this node was replaced by another with the same node_id; its data is kept"
                : "this node has left its cluster or was removed; keep it running until the members "
-                 "no longer list it. Its data is kept. To export it, run `vordb-cli cluster force` "
+                 "no longer list it. Data that it has not handed off is kept. To export it, run "
+                 "`vordb-cli cluster force` "
                  "on this node, which creates a separate cluster, and then `vordb-cli dump --r 1`";
   }
   if (!stats.joining_reason.empty()) return stats.joining_reason;
