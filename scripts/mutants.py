@@ -258,6 +258,7 @@ def run_mutants(mutants, options):
         for mutant, result in zip(mutants, pool.map(run_in_time, mutants)):
             if result:
                 saved["mutants"][mutant.name] = result
+                options.out.parent.mkdir(parents=True, exist_ok=True)
                 options.out.write_text(json.dumps(saved, indent=1) + "\n")
                 verdicts += result["checks"].values()
                 remaining -= 1
