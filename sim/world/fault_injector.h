@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <set>
 #include <vector>
 
 #include "sim/checkers/call.h"
@@ -55,6 +56,10 @@ class FaultInjector {
   // Stops injecting and heals the transient faults.
   void stop(uint64_t now_us);
 
+  // Injects a fault as soon as the state of the cluster permits it.
+  void request(FaultKind kind);
+  // Whether a requested or due fault still waits for that state.
+  bool is_pending(FaultKind kind) const { return pending_.contains(kind); }
   // Handles an event that was scheduled with FaultHost::schedule_fault().
   void on_due(FaultKind kind, uint32_t machine, bool is_end, uint64_t now_us);
   void on_crash_point(uint32_t machine, CrashPoint point);
@@ -163,6 +168,7 @@ class FaultInjector {
   uint32_t scripted_partitions_ = 0;  // included in `active_network_faults_`
   uint64_t disk_stall_end_us_ = 0;
   std::vector<uint32_t> wrong_clocks_;  // the machines of the last kWrongClock
+  std::set<FaultKind> pending_;
   bool has_wrong_clock_ = false;
   bool is_running_ = false;
   uint64_t period_ = 0;

@@ -175,13 +175,21 @@ void ScriptedStepRunner::begin(uint32_t index) {
     case StepAction::kWait:
       return await(index, [] { return ""; });
     case StepAction::kAwaitSettled:
-      return await(index, [this] { return host_.why_not_quiescent(); });
+      return await(index, [this]() -> std::string {
+        if (scenario_.nodes.count == 1 && !host_.machine(0).is_up()) return "the node is down";
+        return host_.why_not_quiescent();
+      });
     case StepAction::kHeal:
       finish(index);
       return host_.faults().heal_partitions(host_.now_us());
     case StepAction::kInject:
-      host_.schedule_fault(step.fault, 0, 0, /*is_end=*/false);
-      return finish(index);
+      host_.faults().request(step.fault);
+      return await(index, [this, fault = step.fault] {
+        return host_.faults().is_pending(fault)
+                   ? "the fault has no target that the cluster can tolerate; it may need more "
+                     "nodes, a spare node or more writes"
+                   : "";
+      });
     case StepAction::kJoin:
     case StepAction::kLeave:
     case StepAction::kDestroy:

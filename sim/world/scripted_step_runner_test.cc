@@ -102,6 +102,22 @@ TEST_CASE("timeline: members join and leave, and any random fault can be injecte
   CHECK(result.faults.injections[size_t(FaultKind::kCrashAll)] == 1);
 }
 
+TEST_CASE("timeline: inject waits until its fault has begun") {
+  const auto scenario = parse_scenario(R"json({"name": "x", "nodes": {"count": 3}, "timeline": [
+      "a@n0: SET k v", "wait 2s", "inject restore"]})json");
+  REQUIRE(scenario.ok());
+  const RunResult result = World(*scenario, 1).run();
+  CHECK(result.findings.has_no_violations());
+  CHECK(result.faults.injections[size_t(FaultKind::kRestore)] == 1);
+}
+
+TEST_CASE("timeline: wait settled waits for the restart of a single node") {
+  const auto scenario = parse_scenario(R"json({"name": "x", "nodes": {"count": 1}, "timeline": [
+      "a@n0: SET k v", "inject crash", "wait settled", "b@n0: PING => PONG"]})json");
+  REQUIRE(scenario.ok());
+  CHECK(violation_of(*scenario, 1) == "");
+}
+
 TEST_CASE("timeline: anomalies are found during a partition, and only then") {
   const auto kinds_with = [](const std::string& fault) {
     const std::string release =
