@@ -357,6 +357,7 @@ struct SimNode::Process final : System, NodePlatform {
   std::vector<Loop> loops;  // one per shard, and that of the shutdown
   std::optional<NodeRuntime> runtime;
   std::optional<Shutdown> shutdown;
+  bool has_received_signal = false;
 };
 
 void SimNode::Runner::submit(ClientRequest&& request) {
@@ -586,10 +587,15 @@ void SimNode::shut_down() {
       Shutdown::Observer{[](uint64_t) {},
                          [this](const auto& error) { host_.on_handover(number_, error); },
                          on_done});
-  loop.post([this] { process_->shutdown->begin(process_options_.connections.shutdown_delay_ms); });
+  loop.post([this] {
+    process_->has_received_signal = true;
+    process_->shutdown->begin(process_options_.connections.shutdown_delay_ms);
+  });
 }
 
 bool SimNode::is_stopping() const { return is_up_ && process_->shutdown; }
+
+bool SimNode::has_received_signal() const { return is_up_ && process_->has_received_signal; }
 
 std::string SimNode::find_leak() const {
   for (const Port port :

@@ -138,6 +138,8 @@ class SimNode final : private TcpMachine,
   // Identifies the current process. Changes whenever a process starts or ends.
   uint32_t start_id() const override { return start_id_; }
   bool is_stopping() const override;  // after shut_down()
+  // A pause or a busy CPU delays the delivery of the signal of shut_down().
+  bool has_received_signal() const;
   uint64_t boot_count() const { return boot_count_; }
   uint32_t number() const { return number_; }
   NodeTime& time() { return time_; }

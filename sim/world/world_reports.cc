@@ -114,10 +114,7 @@ void World::poll_members() {
 void World::probe_readiness(uint32_t index, bool limits_lag) {
   const char* const path = limits_lag ? kLagReadinessPath : kReadinessPath;
   if (!sim_operator_->accepts_clients(index) || http_.is_waiting_for(node(index), path)) return;
-  // A paused process handles the signal only when it resumes.
-  const uint64_t signal_us =
-      std::max(machines_[index].stopping_since_us, node(index).paused_until_us());
-  const bool was_stopping = node(index).is_stopping() && signal_us + 1'000 < now_us_;
+  const bool was_stopping = node(index).has_received_signal();
   const auto is_serving = [this, index] {
     return std::ranges::any_of(node(index).shards(), &Shard::is_ready);
   };
