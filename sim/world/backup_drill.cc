@@ -361,7 +361,13 @@ bool BackupDrill::load(bool resumes) {
     const std::string key = absl::StrCat("o", load_attempts_ * std::size(kDrillWrites));
     if (write_recent_key(kCopyBucket, type_, key)) {
       old_keys_.push_back(key);
-      tool_.was_confirmed = false;
+      // The key may be in a bucket that an earlier, confirmed load has already deleted.
+      tool_.was_confirmed &=
+          type_ != BucketType::kRedis &&
+          std::ranges::any_of(host_.machines_in_service(), [&](uint32_t index) {
+            const SimNode& node = host_.machine(index);
+            return node.is_up() && !node.shards()[0].configuration()->bucket(kCopyBucket);
+          });
     }
     // In a recovered cluster, the load must succeed, so its node must know the bucket.
     if (is_winding_down_) tool_.sleep_ms(4 * kDrillPauseMs);
