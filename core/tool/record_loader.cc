@@ -16,10 +16,6 @@
 namespace vordb {
 namespace {
 
-bool has_expired(const pb::DumpRecord& record, uint64_t now_ms) {
-  return record.expires_at() != 0 && record.expires_at() <= now_ms;
-}
-
 template <typename Body>
 Body* address(Body* body, const std::string& bucket, const pb::DumpRecord& record) {
   body->set_bucket(bucket);
@@ -288,6 +284,10 @@ void load_lists(BulkClient& client, const std::string& bucket, std::vector<ListP
 }
 
 }  // namespace
+
+bool has_expired(const pb::DumpRecord& record, uint64_t now_ms) {
+  return record.expires_at() != 0 && record.expires_at() <= now_ms;
+}
 
 size_t erase_expired(pb::DumpData& data, uint64_t now_ms) {
   auto& records = *data.mutable_records();

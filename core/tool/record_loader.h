@@ -29,6 +29,7 @@ void load_records(BulkClient& client, BucketType type, pb::DumpData&& data,
 void verify_counters(BulkClient& client, UnverifiedCounters& unverified, int retry_seconds);
 
 size_t counter_count(const UnverifiedCounters& unverified);
+bool has_expired(const pb::DumpRecord& record, uint64_t now_ms);
 // Removes the records that have expired at `now_ms`, and returns their number.
 size_t erase_expired(pb::DumpData& data, uint64_t now_ms);
 

@@ -361,8 +361,7 @@ class RedisImporter {
     } while (cursor != "0");
     // The scan of a missing key ends like a complete one.
     if (!has_members || pages == 1 || exists(key)) return has_members;
-    const uint64_t expires_at = key.header.expires_at();
-    if (expires_at == 0 || expires_at > io::SystemClock().wall_ms())
+    if (!has_expired(key.header, io::SystemClock().wall_ms()))
       skip_key(key.name(), "was deleted while being read");
     return false;
   }
