@@ -103,8 +103,7 @@ TEST_CASE("timeline: members join and leave, and any random fault can be injecte
 }
 
 TEST_CASE("timeline: inject waits until its fault has begun") {
-  const auto scenario = parse_scenario(R"json({"name": "x", "nodes": {"count": 3}, "timeline": [
-      "a@n0: SET k v", "wait 2s", "inject restore"]})json");
+  const auto scenario = parse_steps(R"("a@n0: SET k v", "wait 2s", "inject restore")");
   REQUIRE(scenario.ok());
   const RunResult result = World(*scenario, 1).run();
   CHECK(result.findings.has_no_violations());
