@@ -241,6 +241,7 @@ def run_mutants(mutants, options):
     lock = open(WORK / "lock", "w", encoding="ascii")
     fcntl.flock(lock, fcntl.LOCK_EX)
     runner, started, verdicts = Runner(options, max(1, options.jobs // len(mutants))), time.monotonic(), []
+    options.out.parent.mkdir(parents=True, exist_ok=True)
     saved = json.loads(options.out.read_text()) if options.out.exists() else {}
     if saved.get("source_hash") != runner.source_hash:
         saved = {"source_hash": runner.source_hash, "mutants": {}}
@@ -258,7 +259,6 @@ def run_mutants(mutants, options):
         for mutant, result in zip(mutants, pool.map(run_in_time, mutants)):
             if result:
                 saved["mutants"][mutant.name] = result
-                options.out.parent.mkdir(parents=True, exist_ok=True)
                 options.out.write_text(json.dumps(saved, indent=1) + "\n")
                 verdicts += result["checks"].values()
                 remaining -= 1
