@@ -195,14 +195,15 @@ void FaultInjector::request(FaultKind kind) {
   host_.schedule_fault(kind, 0, 0, false);
 }
 
+void FaultInjector::postpone(FaultKind kind) {
+  pending_.insert(kind);
+  host_.schedule_fault(kind, 0, kRetryUs, false);
+}
+
 void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool is_end, uint64_t now_us) {
   if (!is_running_) return;
   if (is_end) return end(kind, machine, now_us);
   pending_.erase(kind);
-  const auto retry = [&] {
-    pending_.insert(kind);
-    host_.schedule_fault(kind, 0, kRetryUs, false);
-  };
   // A targeted crash was scheduled at its crash point and does not reschedule itself.
   const bool targeted = kind == FaultKind::kTargetedCrash;
   if (!injection_choices(kind).yes(Decision::kInjectFault)) {
@@ -212,14 +213,14 @@ void FaultInjector::on_due(FaultKind kind, uint32_t machine, bool is_end, uint64
   if (is_network_fault(kind)) return inject_network(kind, now_us);
   if (is_planned_change(kind) && !host_.allows_planned_change(kind)) {
     rates_.record_due(kind, now_us);
-    return retry();
+    return postpone(kind);
   }
   if (kind == FaultKind::kWrongClock) return set_wrong_clocks(now_us);
   // In a cluster, bit rot is handled like the loss of a disk.
   const bool loses_disk = kind == FaultKind::kBitRot && limits_.machines > 1;
   if (is_membership_fault(kind) || is_address_fault(kind) || damages_record(kind) || loses_disk) {
     rates_.record_due(kind, now_us);
-    if (!host_.change_membership(kind)) return retry();
+    if (!host_.change_membership(kind)) return postpone(kind);
     ++stats_.injections[size_t(kind)];
     rates_.arm(kind, now_us);
     return schedule_next(kind);
@@ -280,7 +281,7 @@ void FaultInjector::inject_network(FaultKind kind, uint64_t now_us) {
   const uint64_t duration_us = draw_long_duration(injection_choices(kind), plan_, usual_us);
   const std::string text = network_.begin(kind, host_.machines_in_service(), now_us + duration_us);
   rates_.record_due(kind, now_us);
-  if (text.empty()) return host_.schedule_fault(kind, 0, kRetryUs, false);
+  if (text.empty()) return postpone(kind);
   rates_.arm(kind, now_us + duration_us);
   ++stats_.injections[size_t(kind)];
   ++active_network_faults_;

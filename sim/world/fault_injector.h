@@ -148,6 +148,8 @@ class FaultInjector {
   void follow_with_change(FaultKind ended);
   void upgrade_next(uint32_t machine);
   void inject(FaultKind kind, uint32_t machine, uint64_t now_us);
+  // Retries a fault that has no suitable target yet.
+  void postpone(FaultKind kind);
   void inject_network(FaultKind kind, uint64_t now_us);
   void end(FaultKind kind, uint32_t machine, uint64_t now_us);
 

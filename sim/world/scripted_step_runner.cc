@@ -187,7 +187,7 @@ void ScriptedStepRunner::begin(uint32_t index) {
       return await(index, [this, fault = step.fault] {
         return host_.faults().is_pending(fault)
                    ? "the fault has no target that the cluster can tolerate; it may need more "
-                     "nodes, a spare node or more writes"
+                     "nodes, a spare node, a lower nodes.min_serving or more writes"
                    : "";
       });
     case StepAction::kJoin:

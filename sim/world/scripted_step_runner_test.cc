@@ -110,6 +110,11 @@ TEST_CASE("timeline: inject waits until its fault has begun") {
   CHECK(result.faults.injections[size_t(FaultKind::kRestore)] == 1);
 }
 
+TEST_CASE("timeline: inject fails if its network fault needs more nodes") {
+  CHECK(run_steps(R"("inject bridge")") == "");
+  CHECK(run_steps(R"("inject ring")").starts_with("timeline_steps_run: /timeline/0: "));
+}
+
 TEST_CASE("timeline: wait settled waits for the restart of a single node") {
   const auto scenario = parse_scenario(R"json({"name": "x", "nodes": {"count": 1}, "timeline": [
       "a@n0: SET k v", "inject crash", "wait settled", "b@n0: PING => PONG"]})json");
