@@ -330,7 +330,7 @@ class RedisImporter {
       if (!check_reply(key, *reply, "LRANGE")) return false;
       std::vector<std::string_view> items = reply_strings(*reply);
       if (last && (items.empty() || items[0] != *last))
-        return skip_key(key.name(), kKeptChanging), false;
+        return skip_unless_expired(key, kKeptChanging), false;
       if (last) items.erase(items.begin());
       if (items.empty()) return last.has_value();
       if (!add_members(key, items)) return false;
@@ -361,9 +361,12 @@ class RedisImporter {
     } while (cursor != "0");
     // The scan of a missing key ends like a complete one.
     if (!has_members || pages == 1 || exists(key)) return has_members;
-    if (!has_expired(key.header, io::SystemClock().wall_ms()))
-      skip_key(key.name(), "was deleted while being read");
-    return false;
+    return skip_unless_expired(key, "was deleted while being read"), false;
+  }
+
+  // An expired key is absent from both the source and the target, so there is nothing to report.
+  void skip_unless_expired(const SourceKey& key, const std::string& reason) {
+    if (!has_expired(key.header, io::SystemClock().wall_ms())) skip_key(key.name(), reason);
   }
 
   bool exists(const SourceKey& key) { return source_.call({"PTTL", key.name()})->integer != -2; }

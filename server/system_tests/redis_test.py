@@ -521,6 +521,22 @@ class TransferTest(RedisTest):
         self.assertNotIn("plain", output)
         self.assertEqual(contents(self.connect(node.redis_port)).keys(), {b"session", b"plain"})
 
+    def test_import_omits_keys_that_expire_while_being_read(self):
+        port = self.start_redis()
+        source = self.connect(port)
+        (node,) = self.start_cluster(1)
+
+        def delay_first_page(command, _):
+            if command[0] in (b"LRANGE", b"SSCAN"):
+                wait_until("the key has expired", lambda: not source.call("EXISTS", "large"))
+                time.sleep(0.5)  # the importer derives the expiry time from a delayed PTTL reply
+
+        url = f"redis://127.0.0.1:{self.start_proxy(port, delay_first_page)}"
+        for write in "RPUSH", "SADD":
+            source.pipeline([[write, "large", *range(3000)], ["PEXPIRE", "large", 1000]])
+            self.assertNotIn("skipped the key", node.cli("import-redis", url))
+            self.assertEqual(contents(self.connect(node.redis_port)), {})
+
     def test_import_detects_a_second_writer_of_a_list(self):
         port = self.start_redis()
         self.connect(port).call("RPUSH", "queue", *range(9500))
