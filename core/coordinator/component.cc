@@ -75,6 +75,10 @@ void Component::fail(OpId op, ClientError error) {
   if (pending.quorum && pending.quorum->write &&
       (pending.quorum->write->was_resent || pending.quorum->is_applied()))
     error.outcome = Outcome::kUnknown;
+  // The node cannot store a new configuration (C6), so it may keep routing to former owners.
+  if (turn.disk_stalled && error.code == ErrorCode::kUnavailable &&
+      error.outcome == Outcome::kRejected)
+    error.hint = "retry on another node, because this node's disk is stalled";
   finish(op, ClientReply::from_error(std::move(error)));
 }
 

@@ -16,8 +16,10 @@ namespace vordb::coordinator {
 namespace {
 
 const char* timeout_hint(const Turn& turn) {
-  return turn.peers.full_nodes.empty() ? "retry"
-                                       : "a disk is full; run `vordb-cli check`, and retry";
+  // The last report of an unavailable node remains, but does not explain the timeout.
+  const bool is_disk_full = std::ranges::any_of(
+      turn.peers.full_nodes, [&](NodeNumber node) { return turn.peers.is_available(node); });
+  return is_disk_full ? "a disk is full; run `vordb-cli check`, and retry" : "retry";
 }
 
 // Whether a retry counts against the retry budget, which keeps retries from amplifying an overload.

@@ -248,6 +248,35 @@ TEST_CASE("coordinator: a quorum timeout gives exactly one reply, with an unknow
   harness.deliver(harness.ack(write.mutation.op, 2, 1));
 }
 
+TEST_CASE("coordinator: the hint of a timeout names the full disk of a running node") {
+  for (const bool is_running : {true, false}) {
+    Harness harness({1, 2, 3});
+    harness.peers().full_nodes = {3};
+    if (!is_running) harness.suspect({3});
+    const Applied write(harness);
+    harness.advance_ms(5100);
+    CHECK(harness.reply(write.client).error.hint.starts_with("a disk is full") == is_running);
+  }
+}
+
+TEST_CASE("coordinator: a node with a stalled disk refers only rejected requests to other nodes") {
+  for (const bool is_rejected : {true, false}) {
+    Harness harness({2, 3, 4});
+    harness.stall_disk();
+    const ClientId client = harness.submit(Operation::kPut, "lww 1,1");
+    while (!harness.has_reply(client)) {
+      for (const NodeNumber node : {2, 3, 4}) {
+        if (!is_rejected || harness.count<KeyMutation>(node) == 0) continue;
+        harness.deliver(
+            harness.rejection(harness.take<KeyMutation>(node), node, ErrorCode::kUnavailable));
+      }
+      harness.advance_ms(50);
+    }
+    CHECK(harness.has_failed(client, is_rejected ? Outcome::kRejected : Outcome::kUnknown));
+    CHECK(harness.reply(client).error.hint.starts_with("retry on another node") == is_rejected);
+  }
+}
+
 TEST_CASE("coordinator: a mutation without a reply is never resent") {
   Harness harness({2, 3, 4});
   const ClientId client = harness.submit(Operation::kPut, "lww 1,1");

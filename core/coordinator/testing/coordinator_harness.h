@@ -236,6 +236,7 @@ class CoordinatorHarness {
   PeerHealth& peers() { return peer_health_; }
   void pause(bool paused) { service_ = paused ? ServiceLevel::kReadOnly : ServiceLevel::kNormal; }
   void set_clock_ahead(bool ahead) { clock_ahead_ = ahead; }
+  void stall_disk() { disk_stalled_ = true; }
   // Runs ticks of 50 ms, so `ms` is rounded up to a multiple of 50.
   void advance_ms(uint64_t ms) {
     for (uint64_t left = ms; left > 0; left -= std::min<uint64_t>(left, 50)) {
@@ -295,8 +296,8 @@ class CoordinatorHarness {
     configuration_.members.push_back(std::move(member));
   }
   Turn turn() {
-    return Turn{env_,  configuration_, options_, cache_,       outbox_,
-                node_, peer_health_,   service_, clock_ahead_, vnodes_};
+    return Turn{env_,         configuration_, options_,     cache_,  outbox_,      node_,
+                peer_health_, service_,       clock_ahead_, vnodes_, disk_stalled_};
   }
   // Acts as the shard: runs the ready requests, confirms each Observation at once, and queues the
   // messages for vnodes.
@@ -329,6 +330,7 @@ class CoordinatorHarness {
   PeerHealth peer_health_;
   ServiceLevel service_ = ServiceLevel::kNormal;
   bool clock_ahead_ = false;
+  bool disk_stalled_ = false;
   std::vector<Envelope> outbox_;
   std::deque<std::pair<NodeNumber, Message>> sent_messages_;
   Coordinator coordinator_{/*shard=*/0, /*first_op=*/0};
