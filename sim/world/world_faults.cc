@@ -529,17 +529,20 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
                                });
                       });
   causes.clock_step = clock_steps() > 0;
-  causes.stall = faults_->had_long_stall_since(
-      earlier_by(since_us, kStallLagUs), 1000 * std::min(scenario_.node.read_quorum_timeout_ms,
-                                                         scenario_.node.write_quorum_timeout_ms));
+  const uint64_t timeout_ms =
+      std::min(scenario_.node.read_quorum_timeout_ms, scenario_.node.write_quorum_timeout_ms);
+  causes.stall =
+      faults_->had_long_stall_since(earlier_by(since_us, kStallLagUs), 1000 * timeout_ms);
   causes.overload = was_overloaded_since(since_us);
   if (is_single_node()) return causes;
   // A node with a stalled disk or a wrong clock passes its requests to other replicas.
   const bool permanent = permanent_faults_.disks_drained_us() > affected_us;
   causes.forwarding = preferred_remote_us_ >= since_us || causes.stall || permanent ||
                       causes.disk_full || wrong_time_until_us_ >= affected_us;
+  // The second retry follows after 750 ms and two ticks, which is too late for a short timeout.
+  const size_t tolerated_losses = timeout_ms < 1000 ? 1 : 2;
   causes.node_unreachable =
-      was_disturbed_since(affected_us) || ignored_responses_us_[0] >= since_us;
+      was_disturbed_since(affected_us) || ignored_responses_us_[2 - tolerated_losses] >= since_us;
   causes.transfer_backoff =
       (has_forced_reservation_ || has_random_knobs_ ||
        scenario_.node.max_bytes_in_flight < NodeOptions().max_bytes_in_flight) &&
