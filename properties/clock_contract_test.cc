@@ -44,13 +44,11 @@ TEST_CASE("clock contract: the simulated clock") {
   sim::NodeTime time(now_us);
   sim::SimClock clock(time);
   check_contract(clock, [&] { now_us += 100; });
-  check_rate(
-      clock, [&] { now_us += 100; }, 1);
+  check_rate(clock, [&] { now_us += 100; }, 1);
   for (const int32_t ppm : {500, -500}) {
     time.set_drift(ppm);
     check_contract(clock, [&] { now_us += 7; });
-    check_rate(
-        clock, [&] { now_us += 7; }, 1);
+    check_rate(clock, [&] { now_us += 7; }, 1);
   }
   // A step moves the wall clock only.
   const uint64_t before_us = clock.monotonic_us();
@@ -82,8 +80,7 @@ TEST_CASE("clock contract: the system clock") {
   io::SystemClock clock;
   check_contract(clock, [&] { clock.refresh(); });
   // The system's wall clock could be stepped during the check, but that is unlikely within 20 ms.
-  check_rate(
-      clock, [&] { clock.refresh(); }, 15);
+  check_rate(clock, [&] { clock.refresh(); }, 15);
 }
 
 }  // namespace

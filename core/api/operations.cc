@@ -7,7 +7,7 @@ namespace vordb {
 namespace {
 
 template <typename Row, size_t kRows>
-constexpr bool is_indexed_by(const Row (&table)[kRows], auto Row::*field) {
+constexpr bool is_indexed_by(const Row (&table)[kRows], auto Row::* field) {
   for (size_t i = 0; i < kRows; ++i) {
     if (size_t(table[i].*field) != i) return false;
   }

@@ -90,21 +90,13 @@ concept Stateless = std::is_empty_v<T> || T::kIsScratch;
 template <typename T>
 concept Integer = std::is_enum_v<T> || std::is_integral_v<T>;
 template <typename T>
-concept Map = requires {
-  typename T::mapped_type;
-};
+concept Map = requires { typename T::mapped_type; };
 template <typename T>
-concept Set = requires {
-  typename T::key_type;
-};
+concept Set = requires { typename T::key_type; };
 template <typename T>
-concept Array = requires {
-  std::tuple_size<T>::value;
-};
+concept Array = requires { std::tuple_size<T>::value; };
 template <typename T>
-concept SharedPointer = requires {
-  typename T::weak_type;
-};
+concept SharedPointer = requires { typename T::weak_type; };
 template <typename T>
 using Target = std::remove_cvref_t<decltype(*std::declval<const T&>())>;
 
@@ -255,8 +247,7 @@ template <typename T>
   } else if constexpr (fields::Tuple<T>) {
     [&]<size_t... I>(std::index_sequence<I...>) {
       (add_schema<std::remove_const_t<std::tuple_element_t<I, T>>>(schema), ...);
-    }
-    (std::make_index_sequence<std::tuple_size_v<T>>());
+    }(std::make_index_sequence<std::tuple_size_v<T>>());
   } else {
     add(fields::kIsCow<T> ? "value" : "optional");
     add_schema<fields::Target<T>>(schema);

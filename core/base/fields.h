@@ -68,9 +68,7 @@ struct FieldAccess {
     constexpr void operator()(const char*, Member) const {}
   };
   template <typename T>
-  static constexpr bool kHasTable = requires {
-    T::vordb_fields(Ignore{});
-  };
+  static constexpr bool kHasTable = requires { T::vordb_fields(Ignore{}); };
 
   // Calls visit(const char* name, Member T::*member) for each field, in table order.
   template <typename T, typename Visitor>
@@ -116,9 +114,7 @@ concept Range = requires(const T& t) {
 };
 // A hash container, whose iteration order is not significant.
 template <typename T>
-concept Unordered = Range<T> && requires {
-  typename T::hasher;
-};
+concept Unordered = Range<T> && requires { typename T::hasher; };
 template <typename T>
 concept Pointer = requires(const T& t) {
   bool(t);
@@ -131,13 +127,9 @@ concept Status = requires(const T& t) {
   t.message();
 };
 template <typename T>
-concept Message = requires(const T& t) {
-  t.SerializeAsString();
-};
+concept Message = requires(const T& t) { t.SerializeAsString(); };
 template <typename T>
-concept SelfHashing = requires(const T& t, Fingerprint& f) {
-  t.add_to(f);
-};
+concept SelfHashing = requires(const T& t, Fingerprint& f) { t.add_to(f); };
 template <typename T>
 inline constexpr bool kIsCow = false;
 template <typename T>
@@ -147,10 +139,7 @@ inline constexpr bool kIsVariant = false;
 template <typename... T>
 inline constexpr bool kIsVariant<std::variant<T...>> = true;
 template <typename T>
-concept Tuple = requires {
-  std::tuple_size<T>::value;
-}
-&&!Range<T>;
+concept Tuple = requires { std::tuple_size<T>::value; } && !Range<T>;
 
 }  // namespace fields
 
@@ -258,8 +247,7 @@ bool same_fields(const T& a, const T& b) {
   } else if constexpr (fields::Tuple<T>) {
     return [&]<size_t... I>(std::index_sequence<I...>) {
       return (same_fields(std::get<I>(a), std::get<I>(b)) && ...);
-    }
-    (std::make_index_sequence<std::tuple_size_v<T>>());
+    }(std::make_index_sequence<std::tuple_size_v<T>>());
   } else if constexpr (fields::Pointer<T> && !std::is_integral_v<T>) {
     return bool(a) == bool(b) && (!a || &*a == &*b || same_fields(*a, *b));
   } else {

@@ -14,8 +14,10 @@ class Fingerprint {
   // Never inlined, because field tables generate thousands of calls (core/base/fields.h).
   [[gnu::noinline]] void add(std::string_view bytes);
   template <typename Integer>
-  requires std::is_integral_v<Integer>
-  void add(Integer value) { add_word(uint64_t(value)); }
+    requires std::is_integral_v<Integer>
+  void add(Integer value) {
+    add_word(uint64_t(value));
+  }
 
   std::pair<uint64_t, uint64_t> digest() const { return {high_, low_}; }
 

@@ -11,8 +11,9 @@
 namespace vordb::recorder {
 
 CallRecorder::CallRecorder(Env& env, RecordSink* sink)
-    : inner_(env), sink_(sink), env_{*this,         *this,     *this,           *this,
-                                     env.telemetry, env.knobs, env.fault_points} {}
+    : inner_(env),
+      sink_(sink),
+      env_{*this, *this, *this, *this, env.telemetry, env.knobs, env.fault_points} {}
 
 // One large value must not occupy memory for the lifetime of the process.
 void CallRecorder::clear_buffer() {

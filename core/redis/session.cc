@@ -90,9 +90,11 @@ bool Session::can_start(Arguments arguments) const {
   const bool may_be_large = scope.is_read_only || writes_and_returns_value(*command, arguments);
   // A command that waits for a job on the same key is queued, so that other keys can proceed.
   return jobs_.size() < (may_be_large ? kMaxLargeReplies : kMaxJobs) &&
-         std::none_of(jobs_.begin(), jobs_.end(), [&](const Job& job) {
-           return job.scope().conflicts_with(scope) && !(scope.key && job.scope().key);
-         });
+         std::none_of(
+             jobs_.begin(), jobs_.end(),
+             [&](const Job& job) {
+               return job.scope().conflicts_with(scope) && !(scope.key && job.scope().key);
+             });
 }
 
 bool Session::is_blocking() const {

@@ -64,11 +64,13 @@ bool should_claim(const vnode::Vnode& vnode, const vnode::Turn& turn) {
          status.is_complete && status.can_serve_reads &&
          !vnode.lags_behind_site(turn.suspected_peers) &&
          cluster::allows_claim(turn.configuration, vnode.id(), roles.site) &&
-         std::all_of(roles.site_peers.begin(), roles.site_peers.end(), [&](NodeNumber peer) {
-           // Commands wait until the new home has fetched what it lacks.
-           const vnode::PeerView* view = vnode.state().peers.find(peer);
-           return turn.is_available(peer) && view && vnode.state().clock.covers(view->clock);
-         });
+         std::all_of(
+             roles.site_peers.begin(), roles.site_peers.end(),
+             [&](NodeNumber peer) {
+               // Commands wait until the new home has fetched what it lacks.
+               const vnode::PeerView* view = vnode.state().peers.find(peer);
+               return turn.is_available(peer) && view && vnode.state().clock.covers(view->clock);
+             });
 }
 
 // Whether the node and another member of its site cannot reach each other, although both are up.

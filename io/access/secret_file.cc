@@ -33,7 +33,7 @@ absl::StatusOr<std::string> read_with_mode(const std::string& path, mode_t* mode
   // O_NONBLOCK keeps open() from blocking on a pipe without a writer. It is cleared before reading.
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   if (fd < 0) return unreadable_file(path, errno);
-  struct stat status {};
+  struct stat status{};
   ssize_t bytes_read = ::fstat(fd, &status) == 0 && ::fcntl(fd, F_SETFL, 0) == 0 ? 1 : -1;
   std::string bytes;
   while (bytes_read > 0 && bytes.size() <= kMaxSmallFileBytes) {

@@ -89,7 +89,7 @@ class JsonMessage final : public spdlog::custom_flag_formatter {
 struct FatalSignal {
   int number;
   const char* name;
-  struct sigaction previous {};
+  struct sigaction previous{};
 };
 FatalSignal fatal_signals[] = {{SIGSEGV, "SIGSEGV"}, {SIGBUS, "SIGBUS"},   {SIGILL, "SIGILL"},
                                {SIGFPE, "SIGFPE"},   {SIGABRT, "SIGABRT"}, {SIGQUIT, "SIGQUIT"},
@@ -122,7 +122,7 @@ void on_fatal_signal(int number, siginfo_t* info, void* /*context*/) {
 
 void log_fatal_signals(bool json) {
   is_json_log = json;
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_sigaction = on_fatal_signal;
   action.sa_flags = SA_SIGINFO | SA_ONSTACK;
   for (FatalSignal& each : fatal_signals) {

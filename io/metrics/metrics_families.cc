@@ -22,7 +22,7 @@ void add(MetricFamily& result, std::vector<ClientMetric::Label> labels, double v
 // Event counts by actor and kind, from the `received` or `sent` table. Zero counts are omitted.
 MetricFamily event_counts(const char* name, const char* help,
                           const std::vector<ShardSample>& samples,
-                          decltype(TelemetryCounts::events_received) TelemetryCounts::*table) {
+                          decltype(TelemetryCounts::events_received) TelemetryCounts::* table) {
   MetricFamily result = family(name, help, MetricType::Counter);
   for (size_t actor = 0; actor < size_t(kActorKindCount); ++actor) {
     for (size_t tag = 0; tag < kEventNames.size(); ++tag) {

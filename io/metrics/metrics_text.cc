@@ -65,7 +65,7 @@ MetricFamily request_durations(const ShardMetrics& sum) {
 
 MetricFamily per_protocol(const char* name, const char* help, MetricType type,
                           const ShardMetrics& sum,
-                          uint64_t ShardMetrics::ConnectionCounts::*count) {
+                          uint64_t ShardMetrics::ConnectionCounts::* count) {
   MetricFamily result = family(name, help, type);
   for (int protocol = 0; protocol < kProtocols; ++protocol) {
     const double value = double(sum.connections(Protocol(protocol)).*count);

@@ -46,7 +46,7 @@ void FlightRecorder::remove_files(const std::string& segment) const {
 }
 
 absl::Status FlightRecorder::check_free_space(uint64_t bytes) const {
-  struct statvfs device {};
+  struct statvfs device{};
   if (statvfs(options_.directory->current().c_str(), &device) != 0) {
     return absl::UnavailableError(fmt::format("cannot access {}: {}",
                                               options_.directory->current().string(),

@@ -129,7 +129,7 @@ rocksdb::IOStatus SpaceGuard::DeleteFile(const std::string& path, const rocksdb:
   rocksdb::IOStatus status = target()->DeleteFile(path, options, debug);
   if (fd < 0) return status;
   // A remaining hard link may belong to a backup.
-  struct stat file {};
+  struct stat file{};
   if (::fstat(fd, &file) == 0 && file.st_nlink == 0) std::ignore = ::ftruncate(fd, 0);
   ::close(fd);
   return status;

@@ -81,7 +81,7 @@ bool is_targeted(int fd) {
 
 uint64_t random_below(uint64_t end) { return std::mt19937_64(control->random_state++)() % end; }
 
-bool should_inject(DiskFaultRule DiskFaultControl::*rule, int fd) {
+bool should_inject(DiskFaultRule DiskFaultControl::* rule, int fd) {
   const uint32_t one_in = control ? (control->*rule).one_in.load() : 0;
   if (one_in == 0 || !is_targeted(fd) || random_below(one_in) != 0) return false;
   ++(control->*rule).injected_count;

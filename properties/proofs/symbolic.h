@@ -22,8 +22,8 @@ class Symbolic {
   constexpr Symbolic(Wide value) : term_{value} {}
   constexpr explicit Symbolic(const Term& term) : term_(term) {}
   template <int kFewerBits>
-  requires(kFewerBits < kBits) constexpr Symbolic(const Symbolic<kFewerBits>& number)
-      : term_(number.term()) {}
+    requires(kFewerBits < kBits)
+  constexpr Symbolic(const Symbolic<kFewerBits>& number) : term_(number.term()) {}
   // NOLINTEND(google-explicit-constructor)
 
   constexpr const Term& term() const { return term_; }

@@ -433,9 +433,8 @@ TEST_CASE("commands that may lose writes require confirmation or --yes") {
 
 TEST_CASE("deleting a user or a secret requires confirmation, and is logged") {
   Client cli;
-  REQUIRE(poll_until(30000, [&] {
-    return cli({"user", "create", "u", "--grant", "monitor"}).status == kCliOk;
-  }));
+  REQUIRE(poll_until(
+      30000, [&] { return cli({"user", "create", "u", "--grant", "monitor"}).status == kCliOk; }));
   CHECK(cli({"user", "rotate", "u", "--finish"}).status == kCliRejected);
   CHECK(cli({"user", "delete", "nobody"}).status == kCliRejected);
   CHECK(cli({"user", "rotate", "u"}).status == kCliOk);

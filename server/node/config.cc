@@ -95,7 +95,7 @@ std::optional<std::string> setting_text(const toml::node& node, const Setting& s
 // Like read_bytes(), but returns EPERM unless only this user, root or the file's group can have
 // written it. The open file is checked, so that it cannot be swapped after the check.
 int read_trusted_bytes(const std::string& file, std::string* bytes) {
-  struct stat status {};
+  struct stat status{};
   const auto has_trusted_owner = [&] { return status.st_uid == geteuid() || status.st_uid == 0; };
   if (lstat(file.c_str(), &status) != 0) return errno;
   if (!has_trusted_owner()) return EPERM;

@@ -36,7 +36,7 @@ std::vector<std::string> node_flags(const std::string& durability) {
 
 struct Fault {
   std::string name;
-  io::DiskFaultRule Control::*rule;  // null: stall the syncs
+  io::DiskFaultRule Control::* rule;  // null: stall the syncs
   Target target;
   uint32_t one_in;
   uint64_t count = 1;  // injections to wait for, unless the node exits

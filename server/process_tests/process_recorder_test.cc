@@ -399,7 +399,9 @@ TEST_CASE("recorder: a fatal signal is logged, and the replay reports the death 
 
 TEST_CASE("recorder: recorder_dir itself can be replayed if it holds one recording") {
   const TempDir dir;
-  { const RecordedShard shard(dir.path(), kWindowBytes); }
+  {
+    const RecordedShard shard(dir.path(), kWindowBytes);
+  }
   CHECK(replay(dir.path(), 0)["directory"] == dir.path() + "/current");
   fs::copy(dir.path() + "/current", dir.path() + "/crash-1");
   CHECK(has_substring(run_program("vordb-sim", {"replay", dir.path()}).err, "crash-1, current"));

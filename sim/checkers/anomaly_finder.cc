@@ -239,9 +239,12 @@ class KeyChecker {
     return is_increment(own) && amount != "0" && own.reply && theirs.reply &&
            own.reply->type == ':' && own.reply->text == theirs.reply->text &&
            absl::StripPrefix(own.reply->text, "-") != absl::StripPrefix(amount, "-") &&
-           last_write_end_ < other.begin && std::ranges::all_of(pending_, [&](const auto& row) {
-             return row.second.size() == 1 && is_same_command(row.second[0]);
-           });
+           last_write_end_ < other.begin &&
+           std::ranges::all_of(
+               pending_,
+               [&](const auto& row) {
+                 return row.second.size() == 1 && is_same_command(row.second[0]);
+               });
   }
 
   // No write of another connection may have ended during the call. A pending call may precede it,

@@ -31,7 +31,7 @@ struct Track {
   uint64_t process = kRunProcess;
   uint64_t thread = kRunProcess * kThreadsPerProcess;
 };
-constexpr Track kPhases{kRunProcess, kRunProcess* kThreadsPerProcess + 1};
+constexpr Track kPhases{kRunProcess, kRunProcess * kThreadsPerProcess + 1};
 
 Track track_of(const TimelineEvent& event) {
   switch (event.lane.kind) {

@@ -71,7 +71,7 @@ std::string run_until_repaired(Sites& c, const std::string& command) {
   return run_until_repaired(c, 0, request);
 }
 
-uint64_t total(Sites& c, uint64_t ShardStats::*stat) {
+uint64_t total(Sites& c, uint64_t ShardStats::* stat) {
   uint64_t sum = 0;
   for (size_t node = 0; node < c.nodes(); ++node) {
     for (uint16_t shard = 0; c.is_up(node) && shard < Sites::kShards; ++shard)

@@ -46,7 +46,7 @@ struct NetworkStats {
 // Maps the fields of NetworkStats to their names in reports.
 struct NetworkField {
   const char* name;
-  uint64_t NetworkStats::*field;
+  uint64_t NetworkStats::* field;
 };
 inline constexpr NetworkField kNetworkFields[] = {
     {"sent", &NetworkStats::sent},

@@ -26,7 +26,7 @@ struct FaultRate {
 // Maps the fields of FaultRate to their names in reports.
 struct FaultRateField {
   const char* name;
-  uint64_t FaultRate::*field;
+  uint64_t FaultRate::* field;
 };
 inline constexpr FaultRateField kFaultRateFields[] = {
     {"occurred", &FaultRate::occurrences},

@@ -14,7 +14,7 @@ namespace vordb::sim {
 
 struct KnobSpec {
   const char* name;
-  uint64_t Knobs::*value;
+  uint64_t Knobs::* value;
   std::array<uint64_t, 2> extremes;  // far from the default, but still valid
 };
 

@@ -10,8 +10,7 @@ namespace vordb::sim {
 // Truncates `text` to `max` bytes plus an ellipsis and replaces control characters with '?'.
 inline std::string printable(std::string text, size_t max) {
   if (text.size() > max) text = text.substr(0, max) + " ...";
-  std::replace_if(
-      text.begin(), text.end(), [](char c) { return uint8_t(c) < ' '; }, '?');
+  std::replace_if(text.begin(), text.end(), [](char c) { return uint8_t(c) < ' '; }, '?');
   return text;
 }
 

@@ -24,7 +24,7 @@ bool are_current(std::span<const ShardReport> reports, const Context& ctx) {
   });
 }
 
-bool any_report(std::span<const ShardReport> reports, bool ShardReport::*flag) {
+bool any_report(std::span<const ShardReport> reports, bool ShardReport::* flag) {
   return std::any_of(reports.begin(), reports.end(),
                      [&](const ShardReport& report) { return report.*flag; });
 }

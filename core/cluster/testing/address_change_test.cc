@@ -126,9 +126,8 @@ pb::PeerMessage message_from_second(const MembershipHarness& harness) {
 
 void deliver(MembershipHarness& harness, const Addressing& addressing,
              const pb::PeerMessage& message) {
-  harness.with_membership(0, [&](Membership& m, Turn& turn) {
-    m.step({addressing, message}, turn);
-  });
+  harness.with_membership(0,
+                          [&](Membership& m, Turn& turn) { m.step({addressing, message}, turn); });
 }
 
 // The claimed address may be mistyped, behind NAT, or forged.

@@ -406,9 +406,8 @@ class MembershipHarness {
       in_flight_.erase(in_flight_.begin() + ptrdiff_t(i));
       pb::PeerMessage message;
       REQUIRE(message.ParseFromString(sent.bytes));
-      with_membership(sent.to, [&](Membership& m, Turn& turn) {
-        m.step({sent.addressing, message}, turn);
-      });
+      with_membership(sent.to,
+                      [&](Membership& m, Turn& turn) { m.step({sent.addressing, message}, turn); });
     }
     for (size_t i = 0; i < nodes.size(); ++i) {
       Node& node = *nodes[i];

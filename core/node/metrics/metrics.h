@@ -138,7 +138,7 @@ enum class StatKind : uint8_t { kCounter, kGauge };
 // Maps a ShardStats field to a metric. The value is the sum over all shards, or the maximum if
 // `use_max` is set.
 struct StatMetric {
-  uint64_t ShardStats::*member;
+  uint64_t ShardStats::* member;
   const char* name;
   const char* help;
   StatKind kind = StatKind::kCounter;

@@ -10,12 +10,10 @@
 namespace vordb::sim {
 
 TestCluster::NodeEnv::NodeEnv(TestCluster& cluster, size_t node)
-    : cluster_(cluster), index_(node), node_(cluster.edit(node)), env_{*this,
-                                                                       *this,
-                                                                       node_.disk,
-                                                                       *this,
-                                                                       *this,
-                                                                       *cluster.knobs_} {}
+    : cluster_(cluster),
+      index_(node),
+      node_(cluster.edit(node)),
+      env_{*this, *this, node_.disk, *this, *this, *cluster.knobs_} {}
 
 void TestCluster::NodeEnv::send(NodeNumber to, const pb::PeerMessage& message) {
   const auto known = node_.peers.addresses.find(to);

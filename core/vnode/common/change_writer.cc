@@ -131,7 +131,7 @@ void ChangeWriter::move_gc_queue_row(const std::string& name, std::optional<Hlc>
   if (*after <= vnode.time.last()) vnode.stable_time.request(*after);
 }
 
-void ChangeWriter::register_bucket(BucketId bucket, std::vector<BucketId> ReplicaStatus::*list) {
+void ChangeWriter::register_bucket(BucketId bucket, std::vector<BucketId> ReplicaStatus::* list) {
   const std::vector<BucketId>& held = vnode.status.*list;
   const auto it = std::lower_bound(held.begin(), held.end(), bucket);
   if (it != held.end() && *it == bucket) return;
@@ -214,7 +214,7 @@ bool ChangeWriter::has_log_in_memory(const KeyTask& task) {
          has_uncommitted_log(task, &LoggedKey::affects_data);
 }
 
-bool ChangeWriter::has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const {
+bool ChangeWriter::has_uncommitted_log(const KeyTask& task, bool LoggedKey::* flag) const {
   return vnode.uncommitted.any_group([&](const CommitGroup& group) {
     return std::any_of(
         group.logged_keys.begin(), group.logged_keys.end(), [&](const LoggedKey& logged) {

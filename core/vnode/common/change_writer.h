@@ -49,7 +49,7 @@ class ChangeWriter : Component {
   void write_log(const KeyTask& task, const LoggedDot& logged_dot);
   // Whether an uncommitted write batch has log rows for the task's key with `flag` set.
   // Always false unless the bucket has expiry entries or is a Redis database.
-  bool has_uncommitted_log(const KeyTask& task, bool LoggedKey::*flag) const;
+  bool has_uncommitted_log(const KeyTask& task, bool LoggedKey::* flag) const;
   // Whether the log has a mutation of the key's data that a read of the disk could miss.
   bool has_log_in_memory(const KeyTask& task);
 
@@ -63,7 +63,7 @@ class ChangeWriter : Component {
   void move_gc_queue_row(const std::string& name, std::optional<Hlc> before,
                          std::optional<Hlc> after);
   // Adds the bucket to one of the lists in the vnode's state record, unless it is there already.
-  void register_bucket(BucketId bucket, std::vector<BucketId> ReplicaStatus::*list);
+  void register_bucket(BucketId bucket, std::vector<BucketId> ReplicaStatus::* list);
   // Updates the index of *unstripped* entries: those that still store a causal context, the dots
   // that they have seen beyond the gap-free prefix (*base*) of the vnode clock (D6).
   void index_unstripped(const std::string& name, const crdt::Entry* old_entry,

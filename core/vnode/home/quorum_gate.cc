@@ -63,7 +63,7 @@ bool QuorumGate::has_quorum(uint8_t size, const Counts& counts) const {
          (vnode.roles.next_owners.empty() || is_reached(vnode.roles.next_owners));
 }
 
-bool QuorumGate::has_responded(NodeNumber node, uint64_t GateState::Peer::*round,
+bool QuorumGate::has_responded(NodeNumber node, uint64_t GateState::Peer::* round,
                                const Wait& wait) const {
   const auto peer = state_.peers_.find(node);
   return peer != state_.peers_.end() && peer->second.*round >= wait.round;

@@ -142,7 +142,7 @@ class QuorumGate : Component {
   void release_compared(std::vector<GatedRequest>& released);
   template <typename Counts>
   bool has_quorum(uint8_t size, const Counts& counts) const;
-  bool has_responded(NodeNumber node, uint64_t GateState::Peer::*round, const Wait& wait) const;
+  bool has_responded(NodeNumber node, uint64_t GateState::Peer::* round, const Wait& wait) const;
   bool try_release(const Wait& wait, GatedRequest& request) const;
   bool is_granted(const OwnerQuorums& quorums, uint64_t time_ms) const;
   void lengthen_grants();

@@ -41,7 +41,7 @@ absl::StatusOr<std::string_view> map_file(const fs::path& path, FlightRecordings
   };
   const int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
   if (fd < 0) return failure(errno);
-  struct stat status {};
+  struct stat status{};
   const size_t size = fstat(fd, &status) == 0 ? size_t(status.st_size) : 0;
   void* const address = size == 0 ? nullptr : mmap(nullptr, size, PROT_READ, MAP_SHARED, fd, 0);
   const int error = errno;

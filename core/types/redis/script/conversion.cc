@@ -16,8 +16,7 @@ constexpr int kMaxReplyDepth = 100;
 
 std::string single_line(std::string_view text) {
   std::string line(text.substr(0, text.find('\0')));
-  std::replace_if(
-      line.begin(), line.end(), [](char c) { return c == '\r' || c == '\n'; }, ' ');
+  std::replace_if(line.begin(), line.end(), [](char c) { return c == '\r' || c == '\n'; }, ' ');
   return line;
 }
 
