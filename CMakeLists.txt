@@ -8,7 +8,7 @@
 # Sources are globbed, so a new file needs no entry here. cmake/targets.cmake describes how a file's
 # path determines its target.
 
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(vordb VERSION 0.2.0 LANGUAGES CXX)
 
 option(BUILD_TESTING "Build the tests and the proofs (implies the simulator)" ON)
@@ -81,7 +81,7 @@ if(VORDB_SIMULATOR)
                 replay/debugger replay/golden replay/shrink.cc replay/signature replay/timeline
                 report/ "scenario/(random|scenario|scripted|settings|step)"
     PUBLIC vordb_core_testing vordb_node vordb_tool
-           SQLite::SQLite3 absl::time)
+           SQLite3::SQLite3 absl::time)
   vordb_embed(vordb_sim vordb::sim::page_files sim/report/*.html sim/report/*.css sim/report/*.js)
   vordb_embed(vordb_sim vordb::sim::schema_files scenarios/schema.json)
   vordb_library(vordb_sim_cli sim/cli UNOPTIMIZED .*

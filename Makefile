@@ -100,7 +100,7 @@ package: ## Build a Debian package in build/package
 	@scripts/install_deps.sh package
 	$(call build_server,vordb vordb-cli vordb-bench)
 	cmake -B build/release --log-level=WARNING -DVORDB_PACKAGE_REVISION=$(REVISION) >/dev/null
-	cmake --build build/release --target package_documents
+	cmake --build build/release --target package_extras
 	rm -rf build/package
 	umask 022 && cpack --config build/release/CPackConfig.cmake -B build/package
 	rm -rf build/package/_CPack_Packages
@@ -120,8 +120,9 @@ test: build ## Run the tests, except the long ones
 
 .PHONY: test-all
 test-all: test ## Run `make test`, then the long tests and the comparison with a second compiler
-	$(call build_preset,gcc-plain,vordb-sim)
-	VORDB_SIM_GCC="$(CURDIR)/build/gcc-plain/bin/vordb-sim" $(CTEST) --label-regex '^long$$'
+	@scripts/install_deps.sh clang
+	$(call build_preset,clang-plain,vordb-sim)
+	VORDB_SIM_CLANG="$(CURDIR)/build/clang-plain/bin/vordb-sim" $(CTEST) --label-regex '^long$$'
 
 .PHONY: swarm
 swarm: deps ## Simulate drawn scenarios for SECONDS_TO_RUN, with results in build/results
@@ -144,6 +145,7 @@ properties: deps ## Run the property tests with CASES inputs each, with results 
 
 .PHONY: verify
 verify: build ## Run all verification layers and mutants, and write docs/testing/results.md; resumes
+	@scripts/install_deps.sh clang
 	scripts/verify.py --jobs $(JOBS) $(VERIFY_FLAGS)
 
 .PHONY: format
@@ -160,7 +162,7 @@ lint: deps ## Check formatting and run clang-tidy; SINCE=<commit> limits the fil
 # The build runs instrumented programs, which would otherwise write profiles into the checkout.
 coverage: export LLVM_PROFILE_FILE = /dev/null
 coverage: deps ## Print the line coverage of `make test` per directory
-	@scripts/install_deps.sh llvm
+	@scripts/install_deps.sh clang llvm
 	$(call build_preset,coverage)
 	scripts/coverage.sh "$(TEST_JOBS)"
 
@@ -174,6 +176,7 @@ bench: deps ## Run YCSB and overload benchmarks on one and three nodes, and comp
 
 .PHONY: nightly
 nightly: deps ## Run sanitizers, long simulations and the soak test; STEP=tsan runs one step
+	@scripts/install_deps.sh clang
 	scripts/nightly.sh "$(JOBS)" "$(SEEDS)" "$(SEEDS_CROSS)" "$(SCENARIO)" "$(STEP)"
 
 .PHONY: deps
@@ -188,8 +191,8 @@ clean: ## Remove all build directories (./data is kept)
 help: ## Show this list
 	@sed -nE 's/^([a-z-]+):[^#]*## (.*)/make \1\t\2/p' Makefile | expand -t 16
 
-# The compilation database for editors and clang-tidy.
+# The compilation database for editors.
 compile_commands.json: CMakeLists.txt CMakePresets.json $(wildcard cmake/*.cmake) | deps
-	@cmake --preset clang --log-level=WARNING >/dev/null
-	@cmake --build build/clang --target schema_sources >/dev/null
-	@ln -sf build/clang/$@ $@
+	@cmake --preset editor --log-level=WARNING >/dev/null
+	@cmake --build build/editor --target schema_sources >/dev/null
+	@ln -sf build/editor/$@ $@

@@ -119,6 +119,11 @@ endif()
 
 target_link_libraries(lua_bitop::lua_bitop INTERFACE lua::lua)
 
+if(BUILD_TESTING)
+  # RapidCheck uses std::aligned_storage, which C++23 deprecates.
+  target_compile_options(rapidcheck INTERFACE -Wno-deprecated-declarations)
+endif()
+
 if(VORDB_STATIC_LIBS AND NOT VORDB_ROCKSDB_ROOT)
   target_link_libraries(rocksdb::rocksdb INTERFACE snappy z bz2 lz4 zstd)
 endif()

@@ -1,7 +1,14 @@
 # Compiler, linker and cache settings. Only VorDB's own targets link `vordb_flags`, so warnings do not
 # apply to generated or third-party code.
 
-set(CMAKE_CXX_STANDARD 20)
+if(NOT (CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16)
+   AND NOT (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 22))
+  message(FATAL_ERROR "VorDB needs GCC 16 or Clang 22, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_ID} "
+    "${CMAKE_CXX_COMPILER_VERSION}. Delete ${CMAKE_BINARY_DIR}, and put a newer g++ on the PATH or set "
+    "CMAKE_CXX_COMPILER.")
+endif()
+
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
@@ -19,40 +26,40 @@ target_compile_options(vordb_flags INTERFACE -Wall -Wextra -Wno-missing-field-in
 if(VORDB_WERROR)
   target_compile_options(vordb_flags INTERFACE -Werror)
 endif()
+# Debian's Abseil and doctest include <ciso646>, which has a #warning.
+add_compile_options(-Wno-cpp)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # g++ 12 reports false positives for `"x" + std::string` (GCC bug 105651) and for copies of an
-  # empty std::optional (GCC bug 80635). In unity builds, it also warns about the linkage of the local
-  # variables of coroutines.
-  target_compile_options(vordb_flags INTERFACE -Wno-restrict -Wno-maybe-uninitialized
+  # GCC reports false positives for moves of an absl::InlinedVector, and for lookups with a temporary key.
+  # In unity builds, it also warns about the linkage of the local variables of coroutines.
+  target_compile_options(vordb_flags INTERFACE -Wno-maybe-uninitialized -Wno-dangling-reference
     -Wno-subobject-linkage)
+else()
+  # By default, Clang takes the standard library of the GCC in /usr, which may be older.
+  execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
+  cmake_path(GET libgcc PARENT_PATH gcc_directory)
+  string(APPEND CMAKE_CXX_FLAGS " --gcc-install-dir=${gcc_directory}")
 endif()
 
 if(VORDB_SANITIZE)
   # These flags are global because ASan's container annotations cause false reports if only some objects
   # have them. The vptr check needs a pipe, and fails in tests that exhaust the file descriptors.
   add_compile_options(-fsanitize=${VORDB_SANITIZE} -fno-sanitize-recover=all -fno-sanitize=vptr)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 15)
-    # It cannot compile coroutines with this check: https://github.com/llvm/llvm-project/issues/49689
-    add_compile_options(-fno-sanitize=function)
-  endif()
   add_link_options(-fsanitize=${VORDB_SANITIZE})
 endif()
-
-# Flow warnings that g++ 12 reports falsely with link-time optimization or precompiled headers.
-set(VORDB_FALSE_FLOW_WARNINGS -Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread
-    -Wno-array-bounds -Wno-maybe-uninitialized -Wno-alloc-size-larger-than)
 
 if(VORDB_LTO)
   set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    add_link_options(${VORDB_FALSE_FLOW_WARNINGS})
+    # These flow warnings have false positives at link time.
+    add_link_options(-Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds
+                     -Wno-maybe-uninitialized -Wno-alloc-size-larger-than)
   endif()
 endif()
 
 # lld links several times faster than GNU ld, but does not support the LTO plugin of g++.
 find_program(VORDB_LLD ld.lld)
 if(VORDB_LLD AND NOT (VORDB_LTO AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU"))
-  add_link_options(-fuse-ld=lld)
+  set(CMAKE_LINKER_TYPE LLD)
 endif()
 
 # In depend mode, a cache miss costs no additional run of the preprocessor. The other settings let

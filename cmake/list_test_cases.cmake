@@ -4,7 +4,7 @@
 # doctest_discover_tests() is not used because it passes a case that its own filter does not match
 # ("0 of 0 succeeded"), and does not report duplicate names.
 
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 # Sets `out` to the names of the cases that the remaining arguments select, with brackets escaped.
 function(list_cases out)

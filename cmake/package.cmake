@@ -3,6 +3,7 @@
 
 include(GNUInstallDirs)
 set(programs vordb vordb-cli vordb-bench)
+set_property(TARGET ${programs} APPEND PROPERTY INSTALL_RPATH "$ORIGIN/../lib/vordb")
 install(TARGETS ${programs} COMPONENT programs)
 
 set(VORDB_PACKAGE_REVISION 1 CACHE STRING "Debian revision of the package")
@@ -24,7 +25,7 @@ foreach(program title IN ZIP_LISTS programs manual_titles)
   install(FILES "${generated}/${program}.1.gz" DESTINATION share/man/man1
           COMPONENT debian EXCLUDE_FROM_ALL)
 endforeach()
-add_custom_target(package_documents ${commands} WORKING_DIRECTORY "${generated}" VERBATIM)
+add_custom_target(package_extras ${commands} WORKING_DIRECTORY "${generated}" VERBATIM)
 
 macro(vordb_package_files destination)
   install(${ARGN} DESTINATION ${destination} COMPONENT debian EXCLUDE_FROM_ALL)
@@ -37,6 +38,13 @@ vordb_package_files(share/doc/vordb FILES "${debian}/copyright" "${generated}/ch
 vordb_package_files(share/doc/vordb DIRECTORY docs/guide docs/operations docs/reference docs/examples)
 vordb_package_files(share/vordb DIRECTORY deploy/prometheus deploy/grafana)
 vordb_package_files(share/vordb/proto FILES proto/client.proto proto/options.proto)
+
+# The programs need the C++ runtime of their compiler, which is newer than Debian's.
+execute_process(COMMAND "${CMAKE_CXX_COMPILER}" -print-file-name=libstdc++.so.6
+                OUTPUT_VARIABLE runtime OUTPUT_STRIP_TRAILING_WHITESPACE)
+add_custom_command(TARGET package_extras POST_BUILD VERBATIM
+  COMMAND "${CMAKE_STRIP}" --strip-unneeded -o "${generated}/libstdc++.so.6" "${runtime}")
+vordb_package_files(lib/vordb FILES "${generated}/libstdc++.so.6")
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_STRIP_FILES ON)

@@ -1,8 +1,8 @@
 # Precompiled headers and unity builds, which reduce the time of a clean build to about a third. Because
 # sources are compiled together, names in unnamed namespaces must be unique within a library.
 #
-# Each source must still compile on its own. The presets `clang` and `dev` compile the sources
-# separately.
+# Each source must still compile on its own. The presets `dev`, `editor` and `clang` compile the
+# sources separately.
 
 option(VORDB_PRECOMPILE "Precompile the headers that most sources need" ON)
 option(VORDB_UNITY "Compile groups of sources as one unit" ON)
@@ -10,9 +10,6 @@ set(VORDB_UNITY_SOURCES 72 CACHE STRING "Approximate maximum number of sources p
 set(VORDB_UNITY_EXCLUDE "" CACHE STRING "Sources that are always compiled separately")
 if(NOT VORDB_PRECOMPILE)
   set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
-elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # With a precompiled header, g++ 12 no longer suppresses warnings in system headers.
-  target_compile_options(vordb_flags INTERFACE ${VORDB_FALSE_FLOW_WARNINGS})
 endif()
 if(VORDB_UNITY)
   set(CMAKE_UNITY_BUILD ON)

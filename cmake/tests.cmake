@@ -33,7 +33,8 @@ function(vordb_tests directory)
   # The toolchain that properties/request_cost/recorded.txt is valid for.
   if(directory STREQUAL "properties" AND CMAKE_BUILD_TYPE STREQUAL "Release" AND VORDB_STATIC_LIBS
      AND VORDB_JEMALLOC AND NOT VORDB_LTO AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64"
-     AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" STREQUAL "Clang 14.0.6")
+     AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" STREQUAL "GNU 16.2.0"
+     AND absl_VERSION STREQUAL "20220623")
     target_compile_definitions(${program} PRIVATE VORDB_RECORDED_TOOLCHAIN)
   endif()
   if(arg_RUNS)

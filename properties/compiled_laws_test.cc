@@ -27,7 +27,7 @@ std::string compile(const std::string& source, const std::string& header,
   std::ofstream(copy) << text;
   return capture_output("cd / && echo '#include \"" + source + "\"' | g++ -I'" + directory.path() +
                         "' -I'" VORDB_SOURCE_DIR
-                        "' -std=c++20 -fsyntax-only -x c++ - 2>&1 || true");
+                        "' -std=c++23 -fsyntax-only -x c++ - 2>&1 || true");
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ status=0
 LLVM_PROFILE_FILE="$out/%m.profraw" ctest --test-dir "$build" -j "$jobs" --timeout 900 \
   --label-exclude '^long$' --output-on-failure --no-tests=error >"$out/ctest.log" || status=$?
 [ "$status" -eq 0 ] || echo "Some tests failed; see $out/ctest.log" >&2
-llvm-profdata merge --sparse --failure-mode=all -o "$out/all.profdata" "$out"/*.profraw
+llvm-profdata-22 merge --sparse --failure-mode=all -o "$out/all.profdata" "$out"/*.profraw
 
 arguments=("$build/bin/vordb" --instr-profile "$out/all.profdata"
   --ignore-filename-regex '_test\.(cc|h)$|/testing/|/process_tests/')
@@ -26,8 +26,8 @@ for program in vordb-cli vordb-bench vordb-sim {core,io,sim,server,properties}_t
 done
 arguments+=(core io sim server)
 
-llvm-cov show --format=html --output-dir="$out/html" "${arguments[@]}"
-llvm-cov export --format=lcov --summary-only "${arguments[@]}" | awk -F: -v root="$PWD/" '
+llvm-cov-22 show --format=html --output-dir="$out/html" "${arguments[@]}"
+llvm-cov-22 export --format=lcov --summary-only "${arguments[@]}" | awk -F: -v root="$PWD/" '
   $1 == "SF" { count = split(substr($2, length(root) + 1), part, "/") }
   $1 == "LF" || $1 == "LH" {
     lines[$1, part[1]] += $2

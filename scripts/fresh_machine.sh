@@ -4,8 +4,8 @@
 #
 #   [SUITE=trixie] scripts/fresh_machine.sh DIRECTORY COMMAND
 #
-# DIRECTORY (3 GB) is deleted and recreated as the root of that system, with only git and make added.
-# SUITE defaults to bookworm (Debian 12).
+# DIRECTORY (3 GB) is deleted and recreated as the root of that system, with only git, make, and this
+# machine's GCC and CMake added. SUITE defaults to bookworm (Debian 12).
 set -euo pipefail
 root=$1 command=$2 suite=${SUITE:-bookworm}
 if [ "$(id -u)" -ne 0 ]; then
@@ -32,8 +32,9 @@ mount -t proc proc "$root/proc"
 mount --rbind /dev "$root/dev" # with /dev/pts, for the tests that need a terminal
 
 within() {
-  chroot "$root" /usr/bin/env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin bash -ec "$1"
+  chroot "$root" /usr/bin/env -i HOME=/root PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin bash -ec "$1"
 }
 within 'apt-get update -qq && apt-get install -y -qq git make' >>"$root.log" 2>&1
+"$(dirname "$0")/copy_toolchain.sh" "$root" g++ cmake
 git clone --quiet "$(dirname "$0")/.." "$root/root/vordb"
 within "cd /root/vordb; $command"

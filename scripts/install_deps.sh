@@ -1,9 +1,28 @@
 #!/usr/bin/env bash
 # Installs the missing packages of the given groups in debian_packages.txt. Needs root or sudo only if
-# a package is missing.
+# a package is missing. Fails if a group needs a newer GCC, CMake or Node.js than the one on the PATH.
 #
 #   scripts/install_deps.sh GROUP...
 set -euo pipefail
+
+# require_version NAME MINIMUM PROGRAM OPTION: the first number that the command prints is the version.
+require_version() {
+  local found
+  found=$("$3" "$4" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)+' | sed -n 1p || true)
+  printf '%s\n' "$2" "${found:-0}" | sort --version-sort --check=quiet && return
+  echo "VorDB needs $1 $2 or later, but the PATH has ${found:+$3 }${found:-no $3}." \
+    "See \"Toolchain\" in docs/operations/install.md." >&2
+  exit 1
+}
+for group in "$@"; do
+  case $group in
+    server)
+      require_version GCC 16 g++ -dumpfullversion
+      require_version CMake 4.4 cmake --version
+      ;;
+    redis-clients) require_version Node.js 26 node --version ;;
+  esac
+done
 
 # On other systems, CMake lists the missing libraries.
 command -v apt-get >/dev/null && command -v dpkg-query >/dev/null || exit 0
@@ -43,6 +62,6 @@ echo "Installing: ${missing[*]}"
 # The first attempt fails if the package lists are empty or out of date.
 install || { "${as_root[@]}" apt-get update -qq; install; } || {
   echo "install_deps: cannot install ${missing[*]}. If this system does not provide them, use a" >&2
-  echo "Debian 12 container; see \"Building\" in CONTRIBUTING.md." >&2
+  echo "container; see \"Toolchain\" in docs/operations/install.md." >&2
   exit 1
 }

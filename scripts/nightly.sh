@@ -30,8 +30,8 @@ build() {
 
 # tests COMMAND...: runs a ctest command with a limit of 20 minutes per test.
 tests() {
-  build gcc-plain vordb-sim &&
-    VORDB_SIM_GCC="$PWD/build/gcc-plain/bin/vordb-sim" limited 7200 "$@" \
+  build clang-plain vordb-sim &&
+    VORDB_SIM_CLANG="$PWD/build/clang-plain/bin/vordb-sim" limited 7200 "$@" \
       -j "$jobs" --timeout 1200 --output-on-failure --no-tests=error
 }
 
@@ -210,7 +210,7 @@ step_containers() { system_test containers container-test; }
 
 # Debug and release builds of both compilers. Argument evaluation order, uninitialized memory or floating
 # point would make the same seed behave differently between them.
-compilations="release debug clang gcc-release"
+compilations="release debug clang clang-release"
 
 # All builds must print the same output, except for the elapsed time.
 compare_output() {

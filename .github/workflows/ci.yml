@@ -13,26 +13,28 @@ env:
 
 jobs:
   make:
-    name: ${{ matrix.command }} (${{ matrix.image }})
+    name: ${{ matrix.command }}
     runs-on: ubuntu-latest
-    # The containers have no packages beyond git and make, so undeclared dependencies fail here.
     container:
-      image: ${{ matrix.image }}
+      image: gcc:16-trixie
       options: --init --cap-add=SYS_PTRACE --security-opt seccomp=unconfined
     timeout-minutes: 180
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { image: "debian:12", command: make test-all }
-          - { image: "debian:13", command: make test }
-          - { image: "debian:12", command: make lint }
-          - { image: "debian:12", command: make coverage }
-          - { image: "debian:12", command: make nightly STEP=asan }
-          - { image: "debian:12", command: make nightly STEP=tsan }
+        command:
+          - make test-all
+          - make lint
+          - make coverage
+          - make nightly STEP=asan
+          - make nightly STEP=tsan
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
-      - uses: actions/checkout@v4
+      - &install-cmake
+        run: |
+          echo 'deb http://deb.debian.org/debian trixie-backports main' >/etc/apt/sources.list.d/backports.list
+          apt-get update
+          apt-get install -y --no-install-recommends cmake/trixie-backports cmake-data/trixie-backports
+      - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: ${{ matrix.command }}
 
@@ -40,7 +42,7 @@ jobs:
   swarm:
     runs-on: ubuntu-latest
     container:
-      image: debian:12
+      image: gcc:16-trixie
       options: --init
     timeout-minutes: 90
     strategy:
@@ -48,14 +50,14 @@ jobs:
       matrix:
         shard: [1, 2]
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
-      - uses: actions/checkout@v4
+      - *install-cmake
+      - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make swarm SHARD=${{ matrix.shard }}/2 SECONDS_TO_RUN=1800
       - if: always()
         run: cat build/results/swarm.md >> "$GITHUB_STEP_SUMMARY"
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: swarm-${{ matrix.shard }}-${{ github.sha }}
           path: build/results
@@ -63,7 +65,7 @@ jobs:
   properties:
     runs-on: ubuntu-latest
     container:
-      image: debian:12
+      image: gcc:16-trixie
       options: --init
     timeout-minutes: 90
     strategy:
@@ -71,12 +73,12 @@ jobs:
       matrix:
         shard: [1, 2]
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git make
-      - uses: actions/checkout@v4
+      - *install-cmake
+      - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make properties SHARD=${{ matrix.shard }}/2 CASES=20000
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: properties-${{ matrix.shard }}-${{ github.sha }}
           path: build/results

@@ -1,7 +1,9 @@
 # In the root of the repository: docker build -f deploy/docker/Dockerfile -t vordb .
 
-FROM debian:13-slim AS build
-RUN apt-get update && apt-get install -y --no-install-recommends git make
+FROM gcc:16-trixie AS build
+RUN echo 'deb http://deb.debian.org/debian trixie-backports main' >/etc/apt/sources.list.d/backports.list \
+ && apt-get update \
+ && apt-get install -y --no-install-recommends git make cmake/trixie-backports cmake-data/trixie-backports
 COPY . /src
 WORKDIR /src
 RUN make package

@@ -1,6 +1,6 @@
 #include "io/http/http_client.h"
 
-#include <utility>  // before Asio: Boost 1.74 forgets it under C++20
+#include <utility>  // before Asio: Boost 1.74 forgets it
 
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>

@@ -17,7 +17,7 @@ from harness import SOURCE_DIR, run, wait_until
 from hosts import HostsTest, create_root, in_root
 
 DEPLOY_DIR = SOURCE_DIR / "deploy"
-SUITES = {"debian:13-slim": "trixie"}
+SUITES = {"debian:13-slim": "trixie", "gcc:16-trixie": "trixie"}
 
 
 class Image:
@@ -48,6 +48,8 @@ def build_image(directory):
                     create_root(directory / SUITES[base], SUITES[base])
                 image = stages[alias[-1] if alias else ""] = Image(directory / f"stage{len(stages)}")
                 run("cp", "-a", directory / SUITES[base], image.root)
+                if base.startswith("gcc:"):
+                    run(SOURCE_DIR / "scripts/copy_toolchain.sh", image.root, "g++")
             case ["RUN", *_]:
                 run(*in_root(image.root, "sh", "-c", rest, directory=image.directory,
                              environment=image.environment), timeout=3000)

@@ -32,7 +32,7 @@ def in_root(root, *command, setup="", user="0:0", directory="/", environment=Non
 
     `setup` is a shell script that runs before, with the root in $0.
     """
-    variables = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND": "noninteractive",
+    variables = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND": "noninteractive",
                  **(environment or {})}
     script = f'mount --bind "$0" "$0"; mount -t proc proc "$0/proc"; mount --rbind /dev "$0/dev"\n{setup}\nexec "$@"'
     return ["unshare", "--mount", "--uts", "--pid", "--fork", "--kill-child", "sh", "-ec", script, root,

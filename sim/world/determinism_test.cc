@@ -21,7 +21,7 @@ namespace {
 struct Subject {
   const char* scenario;
   uint64_t seeds;
-  uint64_t gcc_seeds;  // seeds for the much slower g++ -O0 build
+  uint64_t clang_seeds;  // seeds for the much slower Clang -O0 build
   std::vector<std::pair<std::string, std::string>> overrides;
 };
 
@@ -102,33 +102,34 @@ std::string capture_output(const std::string& command) {
   return output;
 }
 
-void check_gcc(const Subject& subject) {
-  const char* program = std::getenv("VORDB_SIM_GCC");
-  REQUIRE_MESSAGE(program != nullptr,
-                  "set VORDB_SIM_GCC to a vordb-sim built with g++ -O0; `make test` sets it");
+void check_clang(const Subject& subject) {
+  const char* program = std::getenv("VORDB_SIM_CLANG");
+  REQUIRE_MESSAGE(
+      program != nullptr,
+      "set VORDB_SIM_CLANG to a vordb-sim built with Clang -O0; `make test-all` sets it");
   const uint64_t first = first_fresh_seed();
   std::string command = std::string(program) + " swarm " + path_of(subject) + " --seeds " +
                         std::to_string(first) + ".." +
-                        std::to_string(first + subject.gcc_seeds - 1) + " --jobs 2 --json";
+                        std::to_string(first + subject.clang_seeds - 1) + " --jobs 2 --json";
   for (const auto& [pointer, value] : subject.overrides)
     command += " --set " + pointer + "=" + value;
   const auto json = nlohmann::json::parse(capture_output(command), nullptr, false);
   REQUIRE_FALSE(json.is_discarded());
-  REQUIRE(json["seeds"].size() == subject.gcc_seeds);
+  REQUIRE(json["seeds"].size() == subject.clang_seeds);
   const Scenario scenario = load(subject);
   for (const auto& seed : json["seeds"])
     CHECK_MESSAGE(seed["hash"] == hash_of(scenario, seed["seed"]), "seed ",
                   seed["seed"].get<uint64_t>());
 }
 
-TEST_CASE("determinism: g++ -O0 gives the same hashes for fresh seeds" *
+TEST_CASE("determinism: Clang -O0 gives the same hashes for fresh seeds" *
           doctest::test_suite("long")) {
-  check_gcc(kOneNode);
+  check_clang(kOneNode);
 }
 
-TEST_CASE("determinism: g++ -O0 gives the same hashes for a cluster" *
+TEST_CASE("determinism: Clang -O0 gives the same hashes for a cluster" *
           doctest::test_suite("long")) {
-  check_gcc(kCluster);
+  check_clang(kCluster);
 }
 
 }  // namespace
