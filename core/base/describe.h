@@ -63,10 +63,10 @@ void describe(const T& value, size_t max_bytes, std::string& out) {
     absl::StrAppend(&out, uint64_t(value));
   } else if constexpr (std::is_same_v<T, bool>) {
     out += value ? "true" : "false";
-  } else if constexpr (std::is_integral_v<T>) {
-    absl::StrAppend(&out, value);
   } else if constexpr (std::is_same_v<T, unsigned __int128>) {
     absl::StrAppend(&out, "0x", absl::Hex(uint64_t(value >> 64)), "'", absl::Hex(uint64_t(value)));
+  } else if constexpr (std::is_integral_v<T>) {
+    absl::StrAppend(&out, value);
   } else if constexpr (std::is_convertible_v<const T&, std::string_view>) {
     const std::string_view text = value;
     absl::StrAppend(&out, "\"", absl::CHexEscape({text.data(), std::min(text.size(), max_bytes)}),

@@ -88,7 +88,7 @@ namespace fields {
 template <typename T>
 concept Stateless = std::is_empty_v<T> || T::kIsScratch;
 template <typename T>
-concept Integer = std::is_enum_v<T> || std::is_integral_v<T>;
+concept Integer = (std::is_enum_v<T> || std::is_integral_v<T>) && sizeof(T) <= sizeof(uint64_t);
 template <typename T>
 concept Map = requires { typename T::mapped_type; };
 template <typename T>

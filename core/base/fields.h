@@ -159,12 +159,12 @@ void add_fields(const T& value, Fingerprint& fingerprint) {
     fingerprint.add(high);
     fingerprint.add(low);
   } else if constexpr (std::is_enum_v<T>) {
-    fingerprint.add(std::underlying_type_t<T>(value));
-  } else if constexpr (std::is_integral_v<T>) {
-    fingerprint.add(value);
+    fingerprint.add(std::to_underlying(value));
   } else if constexpr (std::is_same_v<T, unsigned __int128>) {
     fingerprint.add(uint64_t(value >> 64));
     fingerprint.add(uint64_t(value));
+  } else if constexpr (std::is_integral_v<T>) {
+    fingerprint.add(value);
   } else if constexpr (std::is_convertible_v<const T&, std::string_view>) {
     fingerprint.add(std::string_view(value));
   } else if constexpr (std::is_same_v<T, std::monostate>) {

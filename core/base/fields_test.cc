@@ -109,6 +109,11 @@ TEST_CASE("fields: every kind of field affects equality, fingerprint and differe
   }
 }
 
+TEST_CASE("fields: the fingerprint covers the upper half of a 128-bit integer") {
+  using Wide = unsigned __int128;
+  CHECK(digest_of_fields(Wide{1} << 64) != digest_of_fields(Wide{0}));
+}
+
 TEST_CASE("fields: pointers are compared by target, not by address") {
   const Part one = part("a");
   const Part other = part("a");

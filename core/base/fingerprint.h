@@ -14,7 +14,7 @@ class Fingerprint {
   // Never inlined, because field tables generate thousands of calls (core/base/fields.h).
   [[gnu::noinline]] void add(std::string_view bytes);
   template <typename Integer>
-    requires std::is_integral_v<Integer>
+    requires(std::is_integral_v<Integer> && sizeof(Integer) <= sizeof(uint64_t))
   void add(Integer value) {
     add_word(uint64_t(value));
   }
