@@ -25,8 +25,6 @@ from redis_cluster_test import RETRY
 from redis_harness import RedisTest, Workers
 
 JOBS = int(os.environ.get("VORDB_JOBS", 5000))
-NPM_PACKAGES = ["ioredis@5", "rate-limiter-flexible@7", "redlock@5.0.0-beta.2", "socket.io@4", "socket.io-client@4",
-                "@socket.io/redis-adapter@8"]
 PHP_PROGRAM = """
 session_id('shared');
 session_start() or exit(1);
@@ -195,8 +193,7 @@ class ApplicationTest(ProxyTest):
         self.assertEqual(counter.read_text(), str(6 * 40))
 
     def test_node_libraries(self):
-        run("npm", "install", "--ignore-scripts", "--prefix", self.directory, *NPM_PACKAGES)
-        program = shutil.copy(SOURCE_DIR / "server/system_tests/redis_applications.mjs", self.directory)
+        program = self.install_node_program("redis_applications.mjs")
         process = self.spawn("node", "node", program, self.start())
         log = self.directory / "node.log"
         wait_until("the program has started", lambda: "started" in log.read_text() or process.poll() is not None)

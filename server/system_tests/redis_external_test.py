@@ -6,10 +6,9 @@ VORDB_REDIS_UNITS selects units of the suite, such as "type/list type/zset".
 import hashlib
 import os
 import re
-import shutil
 import unittest
 
-from harness import OUT_DIR, SOURCE_DIR, run
+from harness import OUT_DIR, run
 from redis_harness import RedisTest
 
 SOURCE_URL = "http://deb.debian.org/debian/pool/main/r/redis/redis_7.0.15.orig.tar.gz"
@@ -35,7 +34,6 @@ SETUP_TESTS = "ZUNIONSTORE basics|ZRANGESTORE basic"
 EXCLUDED_TAGS = ["needs:repl", "needs:debug", "needs:save", "needs:reset", "needs:config-maxmemory",
                  "needs:config-resetstat", "needs:pfdebug"]
 MINIMUM_PASSED = 380
-NPM_PACKAGES = ["redis@6", "ioredis@6", "express@5", "express-session@1", "connect-redis@9"]
 
 
 class ExternalTest(RedisTest):
@@ -71,8 +69,7 @@ class ExternalTest(RedisTest):
             self.assertGreaterEqual(passed, MINIMUM_PASSED)
 
     def test_node_clients(self):
-        run("npm", "install", "--ignore-scripts", "--prefix", self.directory, *NPM_PACKAGES)
-        program = shutil.copy(SOURCE_DIR / "server/system_tests/redis_clients.mjs", self.directory)
+        program = self.install_node_program("redis_clients.mjs")
         for size in 1, 3:
             nodes = self.start_cluster(size, prefix=f"of{size}-")
             run("node", program, nodes[0].redis_port, nodes[-1].redis_port, timeout=60)

@@ -7,7 +7,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import BIN_DIR, Node, SystemTest, free_port, is_listening, run, wait_until
+from harness import BIN_DIR, SOURCE_DIR, Node, SystemTest, free_port, is_listening, run, wait_until
 
 
 def encode(*arguments):
@@ -99,6 +99,13 @@ class RedisTest(SystemTest):
     @staticmethod
     def fallbacks(nodes):
         return sum(node.metric("vordb_redis_fallbacks_total") for node in nodes)
+
+    def install_node_program(self, name):
+        """Copies a program of this directory, installs the libraries of package.json, and returns its path."""
+        sources = SOURCE_DIR / "server/system_tests"
+        shutil.copy(sources / "package.json", self.directory)
+        run("npm", "install", "--ignore-scripts", "--engine-strict", cwd=self.directory)
+        return shutil.copy(sources / name, self.directory)
 
     def restart_one_by_one(self, nodes):
         """Performs a rolling restart, and returns the number of fallbacks that the nodes have counted."""
