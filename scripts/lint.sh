@@ -31,13 +31,13 @@ configure() {
 
 case ${1:?usage: lint.sh JOBS [COMMIT]} in
   --format)
-    sources | xargs clang-format-14 -i
+    sources | xargs clang-format-22 -i
     exit
     ;;
   --analyze)
     configure clang
     sources | grep -E '^(core|io|sim|server)/.*\.cc$' | grep -v fuzz_main |
-      xargs -P "$2" -n 4 clang-tidy-14 -p build/clang --quiet
+      xargs -P "$2" -n 4 clang-tidy-22 -p build/clang --quiet
     exit
     ;;
 esac
@@ -48,13 +48,13 @@ if [ -z "$files" ]; then
   echo "lint: no sources changed"
   exit 0
 fi
-xargs clang-format-14 --dry-run --Werror <<<"$files"
+xargs clang-format-22 --dry-run --Werror <<<"$files"
 
 # A unity build hides a missing #include, which breaks `make check`. Compiling every source separately
 # is slow, so that is left to the nightly step `headers`.
 if [ -n "${2:-}" ]; then
   configure clang
-  sed -n '/fuzz_main/d; /\.cc$/p' <<<"$files" | xargs -r -P "$jobs" -n 1 clang-check-14 -p build/clang
+  sed -n '/fuzz_main/d; /\.cc$/p' <<<"$files" | xargs -r -P "$jobs" -n 1 clang-check-22 -p build/clang
 fi
 
 configure lint
@@ -75,5 +75,5 @@ done < <(sed -n 's/^ *"file": "\(.*\)",\{0,1\}$/\1/p' build/lint/compile_command
 
 echo "lint: checking ${#units[@]} groups of sources"
 [ ${#units[@]} -gt 0 ] || exit 0
-printf '%s\n' "${units[@]}" | xargs -P "$jobs" -n 1 clang-tidy-14 -p build/lint --quiet \
+printf '%s\n' "${units[@]}" | xargs -P "$jobs" -n 1 clang-tidy-22 -p build/lint --quiet \
   --config-file=.clang-tidy --checks='-clang-analyzer-*,-bugprone-suspicious-include'
