@@ -7,9 +7,7 @@
 
 namespace vordb::properties {
 
-bool contains(std::string_view text, std::string_view part) {
-  return text.find(part) != std::string_view::npos;
-}
+bool contains(std::string_view text, std::string_view part) { return text.contains(part); }
 
 std::string include_target(std::string_view line) {
   std::string text(line);
@@ -231,7 +229,7 @@ std::string ban_reason(const std::string& path, const std::string& name) {
       "rand",        "srand",       "std::rand",     "std::srand", "std::hash",
       "std::async",  "std::thread", "random_device", "absl::Hash", "std::random_device",
       "absl::HashOf"};
-  if (std::find(kBanned.begin(), kBanned.end(), name) != kBanned.end() &&
+  if (std::ranges::contains(kBanned, name) &&
       !(name == "std::thread" && path == "sim/machine/coroutine.cc")) {
     return name + " differs between standard libraries or between runs";
   }
@@ -247,7 +245,7 @@ std::string ban_reason(const std::string& path, const std::string& name) {
            ": floating point is not allowed, because results depend on the compiler and its flags";
   }
   if ((name.starts_with("absl::flat_hash_") || name.starts_with("absl::node_hash_")) &&
-      std::find(kLookupOnlyFiles.begin(), kLookupOnlyFiles.end(), path) == kLookupOnlyFiles.end()) {
+      !std::ranges::contains(kLookupOnlyFiles, path)) {
     return name +
            " has a nondeterministic iteration order; use absl::btree_*, or add the file to "
            "kLookupOnlyFiles if it never iterates over the container";

@@ -10,6 +10,7 @@
 
 #include <doctest/doctest.h>
 
+#include "absl/strings/match.h"
 #include "io/rocks/rocks_disk.h"
 #include "properties/disk_model.h"
 #include "properties/rocks_disk_fixture.h"
@@ -44,9 +45,9 @@ Outcome read_all(const io::RocksStoreOptions& options) {
     if (!read.status.ok()) {
       CHECK(absl::IsDataLoss(read.status));
       CHECK(read.records.empty());
-      CHECK(read.status.message().find("family 1") != std::string::npos);
+      CHECK(absl::StrContains(read.status.message(), "family 1"));
       // The message must not contain user data.
-      CHECK(read.status.message().find("key1") == std::string::npos);
+      CHECK(!absl::StrContains(read.status.message(), "key1"));
       ++outcome.reported;
       continue;
     }

@@ -40,7 +40,7 @@ TEST_CASE("property settings: the seed comes from the commit, and the printed co
   const std::string input = rest_of_line(output, "input=");
   CHECK(input != by_default);
   CHECK(rest_of_line(run_failing(rest_of_line(output, "reproduce with ")), "input=") == input);
-  CHECK(output.find("seed=") == std::string::npos);  // RapidCheck's own, unused seed
+  CHECK(!output.contains("seed="));  // RapidCheck's own, unused seed
 }
 
 TEST_CASE("property settings: invalid numbers are rejected") {

@@ -173,8 +173,8 @@ TEST_CASE("disk, rocks: a second process cannot open the store, and gets a clear
   {
     const auto fixture = make_rocks_fixture(small_store_options(temp.store(), false));
     const std::string error = open_in_child_process(temp.store());
-    CHECK(error.find("FAILED_PRECONDITION") != std::string::npos);
-    CHECK(error.find(temp.store() + " is in use by another process") != std::string::npos);
+    CHECK(error.contains("FAILED_PRECONDITION"));
+    CHECK(error.contains(temp.store() + " is in use by another process"));
   }
   CHECK(open_in_child_process(temp.store()) == "OK");
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cmath>
 #include <cstdio>
 #include <cstdlib>
@@ -190,8 +191,7 @@ absl::Status check_arguments(const CLI::App& app, const Arguments& arguments) {
             "{} does not apply to the `{}` benchmark; remove it, or use `load`", flag, run.name));
     }
   }
-  if (arguments.protocol == "redis" &&
-      std::count(arguments.runs.begin(), arguments.runs.end(), "balance") > 0)
+  if (arguments.protocol == "redis" && std::ranges::contains(arguments.runs, "balance"))
     return absl::InvalidArgumentError(
         "the `balance` benchmark does not apply to --protocol redis; remove one of them");
   for (const char* flag : {"--tls", "--ca-file", "--user", "--secret-file"}) {
@@ -311,7 +311,7 @@ int run(int argc, char** argv) {
   try {
     const int exit_status = measure(arguments);
     if (std::fflush(stdout) == 0) return exit_status;
-  } catch (const std::system_error&) {
+  } catch (const std::system_error&) {  // NOLINT(bugprone-empty-catch): reported below
     // fmt::print() throws if the write fails, for example on a full device.
   }
   std::fputs("vordb-bench: cannot write to standard output\n", stderr);

@@ -11,7 +11,7 @@ namespace vordb {
 Features supported_features() { return {}; }
 
 bool has_feature(const Features& features, std::string_view name) {
-  return std::find(features.begin(), features.end(), name) != features.end();
+  return std::ranges::contains(features, name);
 }
 
 Features missing_features(const Features& required, const Features& available) {

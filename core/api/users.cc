@@ -25,7 +25,7 @@ absl::Status unknown_permission(const std::string& subject) {
 
 absl::Status check_pattern(std::string_view pattern) {
   if (pattern.ends_with('*')) pattern.remove_suffix(1);
-  if (pattern.find('*') != std::string_view::npos)
+  if (pattern.contains('*'))
     return absl::InvalidArgumentError("* is allowed only at the end of a grant, as in read:cart*");
   if (pattern.size() > kMaxBucketNameBytes || !is_utf8(pattern))
     return absl::InvalidArgumentError(

@@ -29,7 +29,7 @@ TEST_CASE("grants: parse errors explain the valid syntax") {
       {"read:" + std::string(65, 'a'), "64 bytes"}};
   for (const auto& test : cases) {
     const std::string message(parse_grant(test.first).status().message());
-    CHECK_MESSAGE(message.find(test.second) != std::string::npos, test.first << ": " << message);
+    CHECK_MESSAGE(message.contains(test.second), test.first << ": " << message);
   }
   for (const uint32_t permissions : {0u, 1u, 3u, 130u})
     CHECK_FALSE(check_grant({permissions, "a"}).ok());

@@ -36,7 +36,7 @@ bool in_brackets(std::string_view text) {
 }  // namespace
 
 std::string format_address(std::string_view host, uint16_t port) {
-  const bool brackets = host.find(':') != std::string_view::npos;
+  const bool brackets = host.contains(':');
   std::string text = brackets ? "[" : "";
   text += host;
   text += brackets ? "]:" : ":";

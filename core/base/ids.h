@@ -14,7 +14,7 @@ namespace vordb {
 using NodeNumber = uint32_t;
 
 inline bool contains(std::span<const NodeNumber> nodes, NodeNumber node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
+  return std::ranges::contains(nodes, node);
 }
 
 // The index of a site in Configuration::sites. A site is a group of members with its own replicas

@@ -40,13 +40,11 @@ class OpTable {
   }
 
   // Returns null if the operation is not in the table.
-  const T* find(OpId op) const {
+  auto* find(this auto& self, OpId op) {
     const size_t index = op & (kMaxSlots - 1);
-    if (index >= slots_.size()) return nullptr;
-    const Slot& slot = slots_[index];
-    return slot.is_used && slot.generation == op >> kIndexBits ? &slot.value : nullptr;
+    auto* slot = index < self.slots_.size() ? &self.slots_[index] : nullptr;
+    return slot && slot->is_used && slot->generation == op >> kIndexBits ? &slot->value : nullptr;
   }
-  T* find(OpId op) { return const_cast<T*>(std::as_const(*this).find(op)); }
 
   // Removes and returns the operation, which must be in the table.
   T take(OpId op) {

@@ -34,9 +34,7 @@ ClientError force_conflict(std::string message, std::string hint) {
 bool has_same_origin(const Configuration& latest, const Configuration& other) {
   std::vector<uint64_t> known = latest.former_clusters;
   known.push_back(latest.cluster_hash());
-  const auto is_known = [&](uint64_t hash) {
-    return std::count(known.begin(), known.end(), hash) != 0;
-  };
+  const auto is_known = [&](uint64_t hash) { return std::ranges::contains(known, hash); };
   return is_known(other.cluster_hash()) ||
          std::any_of(other.former_clusters.begin(), other.former_clusters.end(), is_known);
 }
@@ -242,7 +240,7 @@ void ForcedRecovery::decide(Context& ctx) {
       former.clear();
       continue;
     }
-    if (std::find(former.begin(), former.end(), hash) == former.end()) former.push_back(hash);
+    if (!std::ranges::contains(former, hash)) former.push_back(hash);
     // The oldest ID stays, because it is the one that the lost members have.
     if (former.size() > kMaxFormerClusters) former.erase(former.begin() + 1);
   }

@@ -247,6 +247,7 @@ void Broadcaster::advance_query(uint64_t id, Turn& turn) {
   }
   if (is_waiting && now_us < query.request.deadline_us) return;
   std::vector<std::string> responses;
+  responses.reserve(query.responses.size());
   for (auto& [node, response] : query.responses) responses.push_back(std::move(response));
   const ClientId client = query.request.client;
   queries_.erase(id);

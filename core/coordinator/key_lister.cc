@@ -16,10 +16,6 @@ constexpr uint32_t kMaxPage = 10000;
 // With `all_replicas`, an owner that ignores this many requests counts as unreachable.
 constexpr uint8_t kMaxAttempts = 2;
 
-bool has_node(const std::vector<NodeNumber>& nodes, NodeNumber node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
-
 // The order of the keys within a partition: shorter ones first (core/storage/record_keys.h).
 bool precedes_in_storage(const std::string& a, const std::string& b) {
   return a.size() != b.size() ? a.size() < b.size() : a < b;
@@ -64,8 +60,8 @@ void add_other_sites(ListingState& listing, const std::vector<NodeNumber>& unsyn
   for (const Member& member : turn.configuration.members) {
     if (member.status != MemberStatus::kRemoved &&
         turn.configuration.site_of(member.node) != turn.site.id &&
-        (has_node(unsynced_owners, member.node) || turn.peers.is_suspected(member.node)) &&
-        !has_node(listing.missing_nodes, member.node))
+        (contains(unsynced_owners, member.node) || turn.peers.is_suspected(member.node)) &&
+        !contains(listing.missing_nodes, member.node))
       listing.missing_nodes.push_back(member.node);
   }
 }
@@ -188,7 +184,7 @@ void KeyLister::request_at_replicas(OpId op, const OwnerSets& sets, KeyList&& li
   if (part.attempts <= kMaxAttempts) ++part.attempts;  // saturates, to avoid an overflow
   if (try_complete_part(op)) return;
   for (const NodeNumber node : sets.nodes) {
-    if ((sets.bit(node) & sets.owners & sets.members) == 0 || has_node(part.responders, node))
+    if ((sets.bit(node) & sets.owners & sets.members) == 0 || contains(part.responders, node))
       continue;
     turn.outbox.push_back(to_owner(node, list, turn));
   }
@@ -201,7 +197,7 @@ void KeyLister::merge_replica_reply(KeyListReply&& reply) {
   const NodeNumber node = node_or_self(reply.node, turn);
   // Ignore former owners and duplicates.
   if (OwnerSets::of(turn.configuration, pending.placement, turn.site.id).bit(node) == 0 ||
-      has_node(part.responders, node))
+      contains(part.responders, node))
     return;
   const OpId op = reply.op;
   ListingState& listing = *state_of(part.listing).listing;
@@ -215,7 +211,7 @@ void KeyLister::merge_replica_reply(KeyListReply&& reply) {
   } else if (reply.error->code == ErrorCode::kBucketNotFound) {
     // The bucket has been deleted, so no other reply can help.
     return end_listing(part.listing, ClientReply::from_error(*std::move(reply.error)));
-  } else if (!has_node(part.failed_nodes, node)) {
+  } else if (!contains(part.failed_nodes, node)) {
     part.failed_nodes.push_back(node);
   }
   try_complete_part(op);
@@ -232,11 +228,11 @@ bool KeyLister::try_complete_part(OpId op) {
   if (part.responders.size() < needed) return false;
   std::vector<NodeNumber> missing;
   for (const NodeNumber node : sets.nodes) {
-    if ((sets.bit(node) & sets.owners & sets.members) == 0 || has_node(part.responders, node) ||
-        has_node(listing.missing_nodes, node))
+    if ((sets.bit(node) & sets.owners & sets.members) == 0 || contains(part.responders, node) ||
+        contains(listing.missing_nodes, node))
       continue;
     if (part.attempts <= kMaxAttempts && !turn.peers.is_suspected(node) &&
-        !has_node(part.failed_nodes, node))
+        !contains(part.failed_nodes, node))
       return false;
     missing.push_back(node);
   }

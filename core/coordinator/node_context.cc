@@ -34,7 +34,7 @@ crdt::ReplicaId source_of(const crdt::Dot& dot, std::string_view subkey,
 bool are_included(const ShownWrites& writes, const ReadResponses& reads) {
   const bool has_source_responded =
       writes.replica.node != 0 &&
-      std::ranges::count(reads.responses, writes.replica, &OwnerResponse::replica) != 0;
+      std::ranges::contains(reads.responses, writes.replica, &OwnerResponse::replica);
   return has_source_responded || reads.merged_token.past.covers(writes.token->past);
 }
 

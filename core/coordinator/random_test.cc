@@ -170,8 +170,7 @@ class RandomRegister {
   }
   void handle(NodeNumber node, KeyPush& push) {
     Owner& at = owner(node);
-    const bool has = push.dot.counter == 0 ||
-                     std::find(at.dots.begin(), at.dots.end(), push.dot) != at.dots.end();
+    const bool has = push.dot.counter == 0 || std::ranges::contains(at.dots, push.dot);
     if (at.partition_version != push.partition_version || !has) return;
     for (const NodeNumber target : push.targets) transfer(node, target, push.op);
   }

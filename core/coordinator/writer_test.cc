@@ -492,7 +492,7 @@ TEST_CASE("coordinator: a node that is not ready rejects requests") {
     harness.set_clock_ahead(true);
     const ClientId client = harness.submit(Operation::kPut, "lww 1,1");
     CHECK(harness.has_failed(client, Outcome::kRejected));
-    CHECK(harness.reply(client).error.message.find("max_clock_drift_ms") != std::string::npos);
+    CHECK(harness.reply(client).error.message.contains("max_clock_drift_ms"));
     CHECK(harness.count<KeyMutation>() == 0);
     harness.submit(Operation::kGet, "lww 1,1");
     CHECK(harness.count<KeyRead>(1) == 1);
@@ -520,7 +520,7 @@ TEST_CASE("coordinator: a request waits for the handoff that will provide its qu
   harness.advance_ms(5000);
   for (const ClientId client : {late_write, late_read}) {
     CHECK(harness.has_failed(client, Outcome::kRejected));
-    CHECK(harness.reply(client).error.message.find("handoff") != std::string::npos);
+    CHECK(harness.reply(client).error.message.contains("handoff"));
   }
   const ClientId client = harness.submit(Operation::kPut, "lww 2,1");
   harness.change_owners({1}, {1, 2, 3});

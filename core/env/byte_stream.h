@@ -7,12 +7,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
 #include <string_view>
-
-#include "absl/functional/any_invocable.h"
 
 namespace vordb {
 
@@ -28,7 +27,7 @@ using StreamPtr = std::unique_ptr<ByteStream>;
 
 class ByteStream {
  public:
-  using Handler = absl::AnyInvocable<void(StreamResult, size_t bytes)>;
+  using Handler = std::move_only_function<void(StreamResult, size_t bytes)>;
 
   virtual ~ByteStream() = default;
 
@@ -71,7 +70,7 @@ class ByteStream {
 
   // Calls `done` once it is known whether the client has begun a TLS handshake, possibly before
   // returning. Consumes no input.
-  virtual void detect_tls(absl::AnyInvocable<void(StreamResult, bool is_tls)> done) {
+  virtual void detect_tls(std::move_only_function<void(StreamResult, bool is_tls)> done) {
     done(StreamResult::kOk, false);
   }
   virtual bool is_encrypted() const { return false; }

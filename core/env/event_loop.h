@@ -9,7 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "core/env/byte_stream.h"
 #include "core/env/system.h"
@@ -18,7 +17,7 @@ namespace vordb {
 
 class EventLoop {
  public:
-  using Task = absl::AnyInvocable<void()>;
+  using Task = std::move_only_function<void()>;
   using Addresses = absl::StatusOr<std::vector<std::string>>;
 
   explicit EventLoop(System& process_system) : system(process_system) {}

@@ -98,7 +98,7 @@ TEST_CASE("redis job: a blocking pop reads all its keys, but does not resend a r
   host.serve = [&](const ClientRequest& request) {
     host.now_us += 1'000'000;
     if (request.operation == Operation::kRedisOpen) return ClientReply{};
-    if (request.value.find("type") != std::string::npos)
+    if (request.value.contains("type"))
       return to_client_reply(++reads == 3 ? "+list\r\n" : "+none\r\n");
     ++pops;
     return ClientReply::from_error(
@@ -131,7 +131,7 @@ struct OverloadedRun {
 
   // Every key is a set, and the first request of a command does not complete it.
   ClientReply serve(const ClientRequest& request) const {
-    const auto is = [&](const char* name) { return request.value.find(name) != std::string::npos; };
+    const auto is = [&](const char* name) { return request.value.contains(name); };
     ClientReply reply = to_client_reply(is("type")         ? "+set\r\n"
                                         : is("smembers")   ? "*1\r\n$1\r\nm\r\n"
                                         : is("smismember") ? "*1\r\n:1\r\n"

@@ -435,8 +435,7 @@ std::string find_watched_commands(const Session& session, const Watch& watch, Qu
     const Command& command = *queue[i].command;
     const ArgumentList arguments = queue[i].arguments();
     const std::vector<std::string_view> keys = keys_of(command, arguments);
-    const bool is_watched =
-        selected == watch.database && std::ranges::find(keys, watch.key) != keys.end();
+    const bool is_watched = selected == watch.database && std::ranges::contains(keys, watch.key);
     const bool is_one_step = command.on_key && has_one_key(command, arguments) &&
                              first_key(command, arguments) == watch.key;
     if (command.procedure == select) {

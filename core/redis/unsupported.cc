@@ -33,16 +33,14 @@ std::string unsupported_feature(std::string_view command, std::string_view error
     return name;
   if (has_name_after("-ERR unknown subcommand '")) return concat({command, "|", name});
   if (has_name_after("-ERR a script cannot call ")) return concat({name, " in a script"});
-  if (error.find("atomic on two keys") != std::string_view::npos)
-    return concat({command, " on two keys"});
+  if (error.contains("atomic on two keys")) return concat({command, " on two keys"});
   if (error.starts_with("-ERR a script may access only one key")) return "scripts on several keys";
-  if (error.find("exceeds maximum allowed size: it has") != std::string_view::npos)
+  if (error.contains("exceeds maximum allowed size: it has"))
     return concat({command, " with an oversized argument"});
-  if (error.find("invalid bulk length: the command exceeds") != std::string_view::npos)
-    return "oversized commands";
+  if (error.contains("invalid bulk length: the command exceeds")) return "oversized commands";
   if (error.starts_with("-EXECABORT the transaction on one key is too large"))
     return "oversized transactions";
-  if (error.find(kNoNotificationsReason) != std::string_view::npos) return "keyspace notifications";
+  if (error.contains(kNoNotificationsReason)) return "keyspace notifications";
   return {};
 }
 

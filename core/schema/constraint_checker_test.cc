@@ -146,9 +146,9 @@ TEST_CASE("constraints: a type built at run time is checked and redacted") {
 
   reflection->SetString(child, type.descriptor->field(3), "hunter2");
   const std::string text = type.constraints->redact(*message);
-  CHECK(text.find("hunter2") == std::string::npos);
-  CHECK(text.find("secret: <7 bytes>") != std::string::npos);
-  CHECK(text.find("size: 5") != std::string::npos);
+  CHECK(!text.contains("hunter2"));
+  CHECK(text.contains("secret: <7 bytes>"));
+  CHECK(text.contains("size: 5"));
 }
 
 TEST_CASE("constraints: redaction replaces user data with its length") {

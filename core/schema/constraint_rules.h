@@ -35,7 +35,8 @@ struct FieldRule {
   uint32_t min_bytes = 0;
   uint32_t max_bytes = std::numeric_limits<uint32_t>::max();
   uint32_t max_items = std::numeric_limits<uint32_t>::max();
-  google::protobuf::FieldDescriptor::CppType type{};
+  google::protobuf::FieldDescriptor::CppType type =
+      google::protobuf::FieldDescriptor::CPPTYPE_INT32;
   bool is_repeated = false;
   bool is_utf8_text = false;
   bool is_subkey = false;

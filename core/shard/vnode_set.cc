@@ -189,7 +189,7 @@ void VnodeSet::check_invariants(const vnode::Turn& turn) const {
     VORDB_ASSERT(vnode.roles().epoch == turn.configuration.epoch,
                  "a vnode must derive its role from the latest configuration (C21)");
     VORDB_ASSERT(!vnode.state().uncommitted.has_open_group() ||
-                     std::count(unflushed_vnodes.begin(), unflushed_vnodes.end(), vnode.id()) != 0,
+                     std::ranges::contains(unflushed_vnodes, vnode.id()),
                  "every open batch must be committed at the end of the turn (D1)");
   });
   VORDB_ASSERT(fetches == active_fetches, "every snapshot slot must belong to a vnode (D16)");

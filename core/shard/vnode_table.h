@@ -27,12 +27,12 @@ class VnodeTable {
   bool empty() const { return size_ == 0; }
 
   // Returns null if the placement has no vnode. The pointer is valid until a vnode is added.
-  const Slot* find(PlacementId id) const {
-    const size_t index = index_of(id);
-    return id.partition < ring_size_ && index < slots_.size() && slots_[index] ? &*slots_[index]
-                                                                               : nullptr;
+  auto* find(this auto& self, PlacementId id) {
+    const size_t index = self.index_of(id);
+    const bool exists =
+        id.partition < self.ring_size_ && index < self.slots_.size() && self.slots_[index];
+    return exists ? &*self.slots_[index] : nullptr;
   }
-  Slot* find(PlacementId id) { return const_cast<Slot*>(std::as_const(*this).find(id)); }
 
   // The placement must not have a vnode yet.
   vnode::Vnode& add(PlacementId id, vnode::Vnode vnode) {

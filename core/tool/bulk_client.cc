@@ -194,6 +194,7 @@ std::optional<uint64_t> BulkClient::bucket_id(const pb::BucketConfig& bucket) {
 std::set<std::string> BulkClient::unreachable_members(const pb::BucketConfig& bucket) {
   // This many keys involve every member, except with a negligible probability.
   std::vector<pb::Request> requests;
+  requests.reserve(16 * buckets_.member_count());
   for (uint32_t i = 0; i < 16 * buckets_.member_count(); ++i)
     requests.push_back(probe_request(bucket, "", fmt::format("vordb-cli-probe-{}", i)));
   std::set<std::string> members;

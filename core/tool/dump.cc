@@ -331,8 +331,7 @@ class Dumper final : RedisKeyReader {
   void record_missing_replicas(const pb::Response& response) {
     const auto& known = totals().missing_replicas();
     for (const std::string& node : response.missing_replicas()) {
-      if (std::find(known.begin(), known.end(), node) == known.end())
-        totals().add_missing_replicas(node);
+      if (!std::ranges::contains(known, node)) totals().add_missing_replicas(node);
     }
   }
 

@@ -111,8 +111,8 @@ TEST_CASE("dump file: the lines of a list must be consecutive, and scores must b
   const std::string list = line("l", R"("list":["a"])");
   const std::string scores = line("z", R"("scores":{"a":1.5,"b":"inf"})");
   CHECK(error_of(list + list + scores + scores) == "");
-  CHECK(error_of(list + scores + list).find("more than once") != std::string::npos);
-  CHECK(error_of(line("z", R"("scores":{"a":"nan"})")).find("a score") != std::string::npos);
+  CHECK(error_of(list + scores + list).contains("more than once"));
+  CHECK(error_of(line("z", R"("scores":{"a":"nan"})")).contains("a score"));
 }
 
 TEST_CASE("dump file: every truncation, changed byte and appended byte is detected") {
@@ -147,7 +147,7 @@ TEST_CASE("dump file: JSON Lines need no header, and an invalid line is reported
            R"({"bucket":"s","key":"k","elements":[]})", R"({"bucket":"","key":"k","value":""})",
            good, R"({"header":{"buckets":7}})", R"({"key":)" + std::string(100'000, '[')}) {
     CAPTURE(bad.substr(0, 60));
-    CHECK(error_of(good + bad).find("in line 3") != std::string::npos);
+    CHECK(error_of(good + bad).contains("in line 3"));
   }
 }
 

@@ -85,8 +85,7 @@ class Loader {
  private:
   bool is_selected(const std::string& bucket) const {
     const std::vector<std::string>& selected = arguments_.buckets;
-    return selected.empty() ||
-           std::find(selected.begin(), selected.end(), bucket) != selected.end();
+    return selected.empty() || std::ranges::contains(selected, bucket);
   }
 
   const char* conflict_remedy() const {

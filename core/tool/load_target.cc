@@ -122,6 +122,7 @@ const pb::BucketConfig* LoadTarget::retained_bucket(const pb::BucketConfig& buck
 
 const pb::BucketConfig& LoadTarget::effective_config(const pb::BucketConfig& bucket) const {
   const pb::BucketConfig* retained = retained_bucket(bucket);
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): no caller passes a temporary
   return retained ? *retained : bucket;
 }
 

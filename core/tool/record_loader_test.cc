@@ -29,7 +29,7 @@ struct FailingCluster final : ToolEnv {
   };
 
   pb::Response respond(const std::string& command) {
-    const auto is = [&](const char* name) { return command.find(name) != std::string::npos; };
+    const auto is = [&](const char* name) { return command.contains(name); };
     has_failed |= is("LINDEX");
     appends += is("EVAL");
     pb::Response response;

@@ -199,7 +199,7 @@ TEST_CASE("client codec: auth decodes as a ping with credentials, and its secret
   CHECK(request.operation == Operation::kPing);
   CHECK(credentials.value().user == "shop");
   CHECK(credentials.value().secret == "sesame");
-  CHECK(codec.redact(message).find("sesame") == std::string::npos);
+  CHECK(!codec.redact(message).contains("sesame"));
   message.mutable_auth()->set_secret(std::string(1025, 's'));
   CHECK_FALSE(decodes());
   CHECK(credentials.value().secret == "");
@@ -252,7 +252,7 @@ TEST_CASE("client codec: bit flips decode or give an error without user data") {
     uint32_t request_id = 0;
     const auto error = codec.decode(flipped, &request_id, &request);
     rejected += error.has_value();
-    if (error) CHECK(error->message.find("element\"") == std::string::npos);
+    if (error) CHECK(!error->message.contains("element\""));
   }
   CHECK(rejected > 0);
 }
@@ -337,7 +337,7 @@ TEST_CASE("client codec: an oversized response becomes an error that suggests li
   CHECK(encode(codec, reply).set_members().members_size() == 1);
   reply.items.emplace_back(100, 'y');
   CHECK(encode(codec, reply).error().code() == "TOO_LARGE");
-  CHECK(encode(codec, reply).error().hint().find("limit") != std::string::npos);
+  CHECK(encode(codec, reply).error().hint().contains("limit"));
 }
 
 }  // namespace vordb::client_codec_test

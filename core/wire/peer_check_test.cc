@@ -103,8 +103,8 @@ TEST_CASE("peer check: every field of a peer message has constraints") {
   // Verify that the search detects unconstrained fields.
   report.clear();
   find_unconstrained(pb::NodeRecord::descriptor(), seen, report);
-  CHECK(report.find("vordb.pb.NodeRecord.node_id: no length limit") != std::string::npos);
-  CHECK(report.find("vordb.pb.NodeRecord.boot: no maximum") != std::string::npos);
+  CHECK(report.contains("vordb.pb.NodeRecord.node_id: no length limit"));
+  CHECK(report.contains("vordb.pb.NodeRecord.boot: no maximum"));
 }
 
 TEST_CASE("peer check: ranges in the schema match the constants in the code") {

@@ -63,8 +63,7 @@ void fill(AnyMessage* message, int depth, uint32_t round);
 std::string sample_text(const FieldDescriptor* field, uint32_t round) {
   const auto& options = field->options();
   if (options.GetExtension(pb::is_subkey)) return std::string(1, '\1') + char('a' + round);
-  if (field->name().find("address") != std::string::npos)
-    return absl::StrCat("host:", 7001 + round);
+  if (field->name().contains("address")) return absl::StrCat("host:", 7001 + round);
   if (field->name() == "type") return "lww";
   std::string text = absl::StrCat(field->name(), round).substr(0, 16);
   text.resize(std::max<size_t>(text.size(), options.GetExtension(pb::min_bytes)), '.');

@@ -25,7 +25,7 @@ TEST_CASE("http: sequential requests on one connection") {
   RawHttpResponse response = read_http_response(client);
   CHECK(response.status == 200);
   CHECK(response.has_header("Content-Type: application/json"));
-  CHECK(response.body.find(R"("timestamp":)") != std::string::npos);
+  CHECK(response.body.contains(R"("timestamp":)"));
   client.send(kGet);
   CHECK(read_http_response(client).body == R"({"key":"key","value":"v"})");
   client.send(request("GET", "/kv/absent"));
@@ -48,7 +48,7 @@ TEST_CASE("http: pipelined requests take effect and receive responses in order")
     CHECK(read_http_response(client).body ==
           "{\"key\":\"key\",\"value\":\"" + std::to_string(i) + "\"}");
   }
-  CHECK(read_http_response(client).body.find("running") != std::string::npos);
+  CHECK(read_http_response(client).body.contains("running"));
   CHECK(read_http_response(client).status == 200);
 }
 
@@ -66,7 +66,7 @@ TEST_CASE("http: requests run concurrently, and responses are sent in request or
     CHECK(!fixture.backend.respond_to_held(1));
     CHECK(fixture.backend.respond_to_held(0));
   });
-  CHECK(read_http_response(client).body.find("timestamp") != std::string::npos);
+  CHECK(read_http_response(client).body.contains("timestamp"));
   CHECK(read_http_response(client).status == 404);  // the backend completed the GET before the PUT
 }
 
@@ -240,14 +240,12 @@ TEST_CASE("http: status, administration, health and metrics") {
   RawClient client(fixture.port);
   fixture.node.state.num_vnodes = 256;
   client.send(request("GET", "/status"));
-  CHECK(read_http_response(client).body.find(R"("status":"running","num_vnodes":256)") !=
-        std::string::npos);
+  CHECK(read_http_response(client).body.contains(R"("status":"running","num_vnodes":256)"));
   client.send(request("GET", "/admin/members"));
-  CHECK(read_http_response(client).body.find(R"("node_id":"node1","address":"127.0.0.1:7001")") !=
-        std::string::npos);
+  CHECK(
+      read_http_response(client).body.contains(R"("node_id":"node1","address":"127.0.0.1:7001")"));
   client.send(request("GET", "/admin/ring"));
-  CHECK(read_http_response(client).body.find(R"("owners":[["node1"],["node1"]])") !=
-        std::string::npos);
+  CHECK(read_http_response(client).body.contains(R"("owners":[["node1"],["node1"]])"));
   client.send(request("POST", "/admin/full-sync"));
   CHECK(read_http_response(client).body == R"({"ok":true,"action":"full_sync_triggered"})");
   fixture.node.outcome.error =
@@ -319,7 +317,7 @@ TEST_CASE("http: a header that requests unsupported behavior is rejected by name
     client.send(request("PUT", "/kv/k", R"({"value":"v"})", name + ": *\r\n"));
     const RawHttpResponse response = read_http_response(client);
     CHECK(response.status == 400);
-    CHECK(response.body.find(name) != std::string::npos);
+    CHECK(response.body.contains(name));
   }
   CHECK(f.request_count() == 0);
   RawClient cache(f.port);

@@ -95,12 +95,12 @@ TEST_CASE("web pages: a rejected request has no effect, and the response names t
   const testing::RawHttpResponse page =
       send_request("Host: localhost:4001\r\nOrigin: https://evil.example");
   CHECK(page.status == 403);
-  CHECK(page.body.find("\"cross_site\"") != std::string::npos);
-  CHECK(page.body.find("https://evil.example") != std::string::npos);
+  CHECK(page.body.contains("\"cross_site\""));
+  CHECK(page.body.contains("https://evil.example"));
   const testing::RawHttpResponse rebound = send_request("Host: evil.example:4001");
   CHECK(rebound.status == 403);
-  CHECK(rebound.body.find("\"wrong_host\"") != std::string::npos);
-  CHECK(rebound.body.find("allowed_hosts") != std::string::npos);
+  CHECK(rebound.body.contains("\"wrong_host\""));
+  CHECK(rebound.body.contains("allowed_hosts"));
   const auto forced = [&] { return fixture.node.last_change.kind == ClusterChange::Kind::kForce; };
   CHECK_FALSE(fixture.thread.evaluate<bool>(forced));
   CHECK(send_request("Host: db.example.com").status == 200);

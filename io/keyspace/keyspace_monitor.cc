@@ -74,7 +74,7 @@ std::vector<PlacementId> owned_placements(const Configuration& configuration, No
   const SiteId site = configuration.site_of(node);
   for (uint32_t p = 0; p < configuration.ring_size; ++p) {
     const PlacementId placement{bucket.config.replication_n, uint16_t(p)};
-    if (std::ranges::count(configuration.owners(placement, site), node) != 0)
+    if (std::ranges::contains(configuration.owners(placement, site), node))
       owned.push_back(placement);
   }
   return owned;

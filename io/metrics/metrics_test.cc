@@ -21,7 +21,7 @@ ShardSample sample() {
 }
 
 bool has_line(const std::string& text, const std::string& line) {
-  return ("\n" + text).find("\n" + line + "\n") != std::string::npos;
+  return ("\n" + text).contains("\n" + line + "\n");
 }
 
 }  // namespace
@@ -66,7 +66,7 @@ TEST_CASE(
       CHECK(families.insert(family).second);
       // Prometheus conventions require base units.
       for (const char* unit : {"_ms", "_us", "_ns", "_milliseconds", "_microseconds", "_kb"})
-        CHECK_MESSAGE((family + "_").find(std::string(unit) + "_") == std::string::npos, family);
+        CHECK_MESSAGE(!(family + "_").contains(std::string(unit) + "_"), family);
       CHECK(line.size() > 8 + family.size());
       REQUIRE(std::getline(lines, line));
       CHECK(line.rfind("# TYPE " + family + " ", 0) == 0);
@@ -141,7 +141,7 @@ TEST_CASE("metrics: peer traffic, replication lag and clock offsets") {
   CHECK(has_line(text, R"(vordb_peer_up{peer="node4"} 0)"));
   CHECK(has_line(text, R"(vordb_peer_unacknowledged_dots{peer="node2"} 9)"));
   CHECK(has_line(text, R"(vordb_peer_clock_ahead_seconds{peer="node2"} -0.03)"));
-  CHECK(text.find(R"(vordb_peer_clock_ahead_seconds{peer="node4"})") == std::string::npos);
+  CHECK(!text.contains(R"(vordb_peer_clock_ahead_seconds{peer="node4"})"));
   CHECK(has_line(text, R"(vordb_peer_messages_turned_away_total{reason="foreign"} 3)"));
   CHECK(has_line(text, R"(vordb_peer_queue_bytes{peer="node2"} 100)"));
   CHECK(has_line(text, R"(vordb_peer_queue_shed_total{peer="node2"} 3)"));

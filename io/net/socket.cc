@@ -89,7 +89,7 @@ void Socket::try_write(std::string_view bytes) {
   socket_.write_some(boost::asio::buffer(bytes), ignored);
 }
 
-void Socket::detect_tls(absl::AnyInvocable<void(StreamResult, bool)> done) {
+void Socket::detect_tls(std::move_only_function<void(StreamResult, bool)> done) {
   socket_.async_receive(boost::asio::buffer(&first_byte_, 1), tcp::socket::message_peek,
                         [this, done = std::move(done)](Error error, size_t) mutable {
                           done(to_result(error), first_byte_ == kHandshakeRecord);

@@ -37,7 +37,7 @@ class Socket final : public ByteStream {
   std::string remote_address() const override;
   std::string remote_endpoint() const override;
   bool is_loopback() const override;
-  void detect_tls(absl::AnyInvocable<void(StreamResult, bool is_tls)> done) override;
+  void detect_tls(std::move_only_function<void(StreamResult, bool is_tls)> done) override;
   bool is_encrypted() const override { return tls_ != nullptr; }
   std::string key_name() const override { return tls_ ? tls_->psk_identity() : ""; }
   bool has_tls_response() const override { return tls_ && tls_->has_received_data(); }

@@ -144,7 +144,7 @@ void Runtime::Impl::save_shard_recordings(size_t shard, AdminOutcome outcome,
     }
     const absl::Status status = recorder.save(outcome.directory);
     if (status.ok()) return save_shard_recordings(shard + 1, std::move(outcome), done);
-    RecorderDirectory::remove_recording(outcome.directory);
+    std::ignore = RecorderDirectory::remove_recording(outcome.directory);
     done(keep_error(status));
   });
 }

@@ -135,7 +135,7 @@ bool PeerSecurity::is_revoked(const ByteStream& stream) const {
   const auto current = context();
   const std::string name = stream.key_name();
   return current && !name.empty() &&
-         std::ranges::count(keys_of(current.get()), name, &ClusterKey::name) == 0;
+         !std::ranges::contains(keys_of(current.get()), name, &ClusterKey::name);
 }
 
 }  // namespace vordb::io

@@ -62,7 +62,7 @@ TEST_CASE("peer security: a wrong or missing secret is rejected with the reason"
   other.security.set_secrets({kNew});
   for (int times = 0; times < 3; ++times) {
     const std::string reason = connect_to(other, receiving.address());
-    CHECK_MESSAGE(reason.find(cluster_key(kNew).name) != std::string::npos, reason);
+    CHECK_MESSAGE(reason.contains(cluster_key(kNew).name), reason);
   }
   TestSender plain(fast_options());
   CHECK(connect_to(plain, receiving.address()) ==
@@ -121,7 +121,7 @@ TEST_CASE("peer security: revoking a secret on either side closes the connection
   CHECK(receiving.thread.evaluate<size_t>([&] { return receiving.receiver->connection_count(); }) ==
         0);
   REQUIRE(TestReceiver::wait_until([&] { return !is_encrypted(sending, receiving); }));
-  CHECK(connect_to(sending, receiving.address()).find(cluster_key(kOld).name) != std::string::npos);
+  CHECK(connect_to(sending, receiving.address()).contains(cluster_key(kOld).name));
 
   receiving.security.set_secrets({kNew, kOld});
   CHECK(connect_to(sending, receiving.address()) == "node2");

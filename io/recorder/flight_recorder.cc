@@ -119,7 +119,7 @@ void FlightRecorder::poll() {
 // After a gap in the inputs, the earlier segments cannot be continued and are all deleted.
 void FlightRecorder::begin_segment(bool continues_window) {
   // An operator may have deleted the directory to free space. The next check reports a failure.
-  if (!continues_window) create_private_directories(options_.directory->current());
+  if (!continues_window) std::ignore = create_private_directories(options_.directory->current());
   if (absl::Status status = check_free_space(0); !status.ok()) return stop(status);
   std::vector<std::string> obsolete;
   if (previous_) {

@@ -60,7 +60,7 @@ void create_marker(const fs::path& path) {
 
 bool is_crash_recording(const fs::path& directory) {
   const std::vector<std::string> names = file_names(directory);
-  return std::count(names.begin(), names.end(), recorder::kShutdownMarker) == 0 &&
+  return !std::ranges::contains(names, recorder::kShutdownMarker) &&
          std::any_of(names.begin(), names.end(), [](const std::string& name) {
            return name.ends_with(recorder::kCheckpointSuffix);
          });
@@ -79,9 +79,10 @@ absl::Status replace_current(const fs::path& path, spdlog::logger& log) {
     const std::set<uint64_t> crashes = entry_numbers(path, kCrashPrefix);
     for (const uint64_t number : crashes) {
       if (number != *crashes.begin() && number != *crashes.rbegin())
-        RecorderDirectory::remove_recording(path / (kCrashPrefix + std::to_string(number)));
+        std::ignore =
+            RecorderDirectory::remove_recording(path / (kCrashPrefix + std::to_string(number)));
     }
-  } else if ((error = RecorderDirectory::remove_recording(current))) {
+  } else if (error = RecorderDirectory::remove_recording(current); error) {
     return path_error("remove", current, error);
   }
   error = create_private_directories(current);
@@ -98,7 +99,7 @@ absl::StatusOr<std::unique_ptr<RecorderDirectory>> RecorderDirectory::open(const
     return path_error("create", path, error);
   const int fd = ::open(absolute.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return path_error("open", absolute, {errno, std::generic_category()});
-  const absl::Status status =
+  absl::Status status =
       flock(fd, LOCK_EX | LOCK_NB) == 0
           ? replace_current(absolute, log)
           : absl::UnavailableError(absolute.string() + " is in use by another node");

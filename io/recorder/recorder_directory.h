@@ -19,7 +19,7 @@
 #include "io/net/steady_time.h"
 
 namespace spdlog {
-class logger;
+class logger;  // NOLINT(readability-identifier-naming)
 }
 
 namespace vordb::io {

@@ -24,8 +24,8 @@ TEST_CASE("a data directory is created if missing and has one holder at a time")
     const absl::StatusOr<DataDir> second = DataDir::open(path);
     CHECK(absl::IsFailedPrecondition(second.status()));
     const std::string message(second.status().message());
-    CHECK(message.find(path) != std::string::npos);
-    CHECK(message.find(std::to_string(getpid())) != std::string::npos);
+    CHECK(message.contains(path));
+    CHECK(message.contains(std::to_string(getpid())));
   }
   CHECK(DataDir::open(path).ok());
 }
@@ -83,7 +83,7 @@ TEST_CASE("the error for a data directory that cannot be created includes its pa
   std::ofstream(temp.path() + "/file") << "x";
   const absl::StatusOr<DataDir> dir = DataDir::open(temp.path() + "/file/below");
   REQUIRE_FALSE(dir.ok());
-  CHECK(std::string(dir.status().message()).find(temp.path() + "/file/below") != std::string::npos);
+  CHECK(std::string(dir.status().message()).contains(temp.path() + "/file/below"));
 }
 
 }  // namespace

@@ -37,7 +37,7 @@ TEST_CASE("disk watchdog: a commit times out only after flushes and compactions 
     listener->OnFileReadFinish(write);
     REQUIRE(watchdog.backlog().age_us < 10'000'000);
   }
-  CHECK(reason.get().find("a commit") != std::string::npos);
+  CHECK(reason.get().contains("a commit"));
   commit.reset();
   CHECK(watchdog.backlog().age_us == 0);
   CHECK(watchdog.backlog().bytes == 0);

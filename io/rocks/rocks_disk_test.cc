@@ -72,8 +72,8 @@ TEST_CASE(
   const auto more = RocksStore::open(small_store_options(directory, 4), nullptr);
   CHECK(absl::IsFailedPrecondition(more.status()));
   const std::string text(more.status().message());
-  CHECK(text.find(directory) != std::string::npos);
-  CHECK(text.find("column_families = 3, not 4") != std::string::npos);
+  CHECK(text.contains(directory));
+  CHECK(text.contains("column_families = 3, not 4"));
   CHECK(open_store(small_store_options(directory, 3))->column_families() == 3);
 }
 

@@ -21,9 +21,7 @@ namespace {
 namespace fs = std::filesystem;
 
 std::string text_of(const absl::Status& status) { return std::string(status.message()); }
-bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+bool contains(const std::string& text, const std::string& part) { return text.contains(part); }
 
 std::string key(int n) { return absl::StrCat("key", n); }
 

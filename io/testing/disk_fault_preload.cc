@@ -72,7 +72,7 @@ bool is_targeted(int fd) {
     case DiskFaultTarget::kTables:
       return path.ends_with(".sst") || path.ends_with(".blob");
     case DiskFaultTarget::kManifest:
-      return path.find("/MANIFEST-") != std::string::npos;
+      return path.contains("/MANIFEST-");
     case DiskFaultTarget::kAllFiles:
       break;
   }

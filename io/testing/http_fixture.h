@@ -125,7 +125,7 @@ struct RawHttpResponse {
   std::string body;
 
   bool has_header(const std::string& header_line) const {
-    return head.find("\r\n" + header_line) != std::string::npos;
+    return head.contains("\r\n" + header_line);
   }
 };
 

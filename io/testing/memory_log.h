@@ -17,9 +17,8 @@ struct MemoryLog {
   // Returns the number of lines that contain `substring`.
   size_t count(const std::string& substring) const {
     const std::vector<std::string> lines = sink->last_formatted();
-    return size_t(std::count_if(lines.begin(), lines.end(), [&](const std::string& line) {
-      return line.find(substring) != std::string::npos;
-    }));
+    return size_t(std::count_if(lines.begin(), lines.end(),
+                                [&](const std::string& line) { return line.contains(substring); }));
   }
 
   std::shared_ptr<spdlog::sinks::ringbuffer_sink_mt> sink =

@@ -134,7 +134,7 @@ struct ModeledClock {
     }
   }
   bool has(const Number& counter) const {
-    return counter <= base || std::find(dots.begin(), dots.end(), counter) != dots.end();
+    return counter <= base || std::ranges::contains(dots, counter);
   }
 };
 

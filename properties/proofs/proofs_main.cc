@@ -96,7 +96,7 @@ int run(int argc, char** argv) {
   }
   std::vector<Law> chosen;
   for (const Law& law : laws) {
-    const bool named = std::find(names.begin(), names.end(), law.name) != names.end();
+    const bool named = std::ranges::contains(names, law.name);
     if (named || (names.empty() && (include_slow || list_only || !law.is_slow)))
       chosen.push_back(law);
   }

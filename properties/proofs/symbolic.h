@@ -82,7 +82,7 @@ class Symbolic {
   friend std::ostream& operator<<(std::ostream& out, const Symbolic& number) {
     return out << value_in_counterexample(number.term_);
   }
-  friend const Symbolic& printable(const Symbolic& number) { return number; }
+  friend Symbolic printable(const Symbolic& number) { return number; }
 
  private:
   Term term_;

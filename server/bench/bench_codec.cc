@@ -294,8 +294,7 @@ std::string reply_error(Protocol protocol, std::string_view reply) {
 
 bool is_rejection(Protocol protocol, std::string_view reply) {
   if (protocol == Protocol::kRedis) return true;
-  if (protocol == Protocol::kHttp)
-    return reply.find(R"("outcome":"rejected")") != std::string_view::npos;
+  if (protocol == Protocol::kHttp) return reply.contains(R"("outcome":"rejected")");
   pb::Response response;
   return response.ParseFromArray(reply.data() + 4, int(reply.size() - 4)) &&
          response.error().outcome() == pb::REJECTED;

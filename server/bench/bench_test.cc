@@ -385,7 +385,7 @@ TEST_CASE("an unreachable server and invalid arguments are reported") {
   const std::string port = std::to_string(free_port());
   const ProgramResult result = run_program("vordb-bench", {"--tcp-port", port});
   CHECK(result.exit_status == 1);
-  CHECK(result.err.find("Check that a node is running") != std::string::npos);
+  CHECK(result.err.contains("Check that a node is running"));
   CHECK(run_program("vordb-bench", {"--clients", "0"}).exit_status == 2);
   CHECK(has_substring(run_program("vordb-bench", {"sets", "--rate", "5"}).err,
                       "--rate does not apply"));

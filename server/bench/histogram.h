@@ -53,7 +53,7 @@ class Histogram {
   // Values below 64 have one bin each. Larger values are binned by their 7 most significant bits.
   static size_t bin_index(uint64_t value) {
     if (value < kBins) return value;
-    const int shift = int(std::bit_width(value)) - 1 - kBinBits;
+    const int shift = std::bit_width(value) - 1 - kBinBits;
     return (uint64_t(shift) << kBinBits) + (value >> shift);
   }
 

@@ -139,9 +139,7 @@ void Ledger::Register::record(Value value, const pb::Response& response, Order o
 
 std::string Ledger::Register::check(const pb::Response& response) const {
   const Value found = response.has_value() ? abbreviate(response.value().value()) : Value();
-  if (std::count(newest.begin(), newest.end(), found) > 0 ||
-      std::count(unknown.begin(), unknown.end(), found) > 0)
-    return "";
+  if (std::ranges::contains(newest, found) || std::ranges::contains(unknown, found)) return "";
   return fmt::format("is {}, expected {} or one of {} unknown writes", found.value_or("absent"),
                      newest.back().value_or("absent"), unknown.size());
 }

@@ -78,6 +78,7 @@ TEST_CASE("soak model: a full set loses its oldest element, unless the removal i
   for (const pb::Response& outcome : {acknowledged(), failed(pb::REJECTED), failed(pb::UNKNOWN)}) {
     ModelKey k{{BucketType::kOrswot}};
     std::vector<pb::Request> adds;
+    adds.reserve(SoakModel::kSetSize);
     for (size_t i = 0; i < SoakModel::kSetSize; ++i) adds.push_back(k.write(acknowledged()));
     const pb::Request removal = k.write(outcome);
     CHECK(removal.set_remove().element() == adds[0].set_add().element());

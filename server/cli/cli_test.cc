@@ -31,9 +31,7 @@ CliResult run(const std::vector<std::string>& arguments, const std::string& inpu
   return {status, out.str(), err.str()};
 }
 
-bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+bool contains(const std::string& text, const std::string& part) { return text.contains(part); }
 
 // Starts a node and runs commands against it.
 class Client {

@@ -92,8 +92,7 @@ RedisSource::RedisSource(const RedisUrl& url, const std::string& ca_file, int ti
   if (info("cluster_enabled") != "1") return;
   try_call({"READONLY"});  // otherwise a replica redirects all reads
   const RedisReply cluster = try_call({"CLUSTER", "INFO"});
-  is_one_of_several_shards_ =
-      reply_text(*cluster).find("cluster_size:1\r") == std::string_view::npos;
+  is_one_of_several_shards_ = !reply_text(*cluster).contains("cluster_size:1\r");
 }
 
 void RedisSource::read_info() {

@@ -14,7 +14,7 @@ class HelpFormatter : public CLI::Formatter {
   std::string make_option_desc(const CLI::Option* option) const override {
     constexpr size_t kColumns = 100;
     std::string text = option->get_description();
-    if (text.find('\n') != std::string::npos) return text;  // formatted by hand
+    if (text.contains('\n')) return text;  // formatted by hand
     const size_t width = kColumns - get_column_width();
     for (size_t start = 0; text.size() - start > width;) {
       const size_t space = text.rfind(' ', start + width);

@@ -119,10 +119,9 @@ std::string describe_unknown_option(const CLI::App& command, const std::string& 
 // status 0 would tell a script that its command had succeeded.
 std::optional<std::string> check_help_request(const CLI::App& command,
                                               const std::vector<std::string>& arguments) {
-  if (arguments.back() == "-h" || std::count(arguments.begin(), arguments.end(), "--help") > 0)
-    return std::nullopt;
+  if (arguments.back() == "-h" || std::ranges::contains(arguments, "--help")) return std::nullopt;
   const std::vector<std::string> names = accepted_names(command);
-  const bool has_host = std::count(names.begin(), names.end(), "--host") > 0;
+  const bool has_host = std::ranges::contains(names, "--host");
   return absl::StrCat("`-h` prints the help and must stand alone as the last argument",
                       has_host ? "; use --host for an address" : "", kDashHint);
 }
@@ -154,8 +153,7 @@ std::optional<std::string> describe_parse_error(const CLI::App& app, const CLI::
   if (command->get_subcommands(nullptr).empty())
     return absl::StrCat("unexpected argument `", first, "`");
   const std::vector<std::string> names = accepted_names(*command);
-  if (std::count(names.begin(), names.end(), first) > 0)
-    return absl::StrCat("`", first, "` must precede `--`");
+  if (std::ranges::contains(names, first)) return absl::StrCat("`", first, "` must precede `--`");
   return absl::StrCat("unknown command `", prefix, first, "`", format_suggestion(*command, first));
 }
 

@@ -44,7 +44,7 @@ TEST_CASE("command line: an unknown option is reported with the closest match") 
 TEST_CASE("command line: unrelated and inapplicable options are not suggested") {
   CHECK(first_error("vordb-cli", {"get", "k", "-5"}) == "unexpected argument `-5`");
   CHECK(first_error("vordb-cli", {"get", "k", "--x=y"}) == "unknown option `--x`");
-  CHECK(first_error("vordb-cli", {"put", "k", "-x"}).find("`--`") != std::string::npos);
+  CHECK(first_error("vordb-cli", {"put", "k", "-x"}).contains("`--`"));
   CHECK(first_error("vordb-sim", {"run", "f", "--verison"}) == "unknown option `--verison`");
   CHECK(first_error("vordb-sim", {"--seed", "1", "run", "f"}) == "`--seed` must follow `run`");
 }
@@ -64,7 +64,7 @@ TEST_CASE("command line: an argument that resembles -h does not turn a command i
 
 TEST_CASE("command line: empty and unusable values are usage errors") {
   const auto mentions = [](const std::string& error, const char* part) {
-    return error.find(part) != std::string::npos;
+    return error.contains(part);
   };
   CHECK(mentions(first_error("vordb", {"--print-config", "--insecure="}), "--insecure"));
   CHECK(mentions(first_error("vordb", {"--print-config", "--fresh-start="}), "--fresh-start"));
@@ -82,7 +82,7 @@ TEST_CASE("command line: an option without a value does not consume the next opt
     CHECK(first_error("vordb-cli", {"put", "k", "v", "--token", next}).starts_with("--token"));
   }
   CHECK(first_error("vordb", {"--print-config", "--data-dir", "--fresh-start"})
-            .find("--data-dir=VALUE") != std::string::npos);
+            .contains("--data-dir=VALUE"));
   CHECK(run_program("vordb", {"--print-config", "--data-dir=--fresh-start"}).exit_status == 0);
   CHECK(run_program("vordb", {"--print-config", "--data-dir", "-here"}).exit_status == 0);
 }
@@ -108,7 +108,7 @@ TEST_CASE("command line: errors omit the value of an unknown option") {
       arguments.insert(arguments.begin(), command.begin() + 1, command.end());
       const ProgramResult result = run_program(command[0], arguments);
       CHECK(result.exit_status == 2);
-      CHECK_MESSAGE(result.err.find("s3cr3t") == std::string::npos, command[0], result.err);
+      CHECK_MESSAGE(!result.err.contains("s3cr3t"), command[0], result.err);
     }
   }
 }

@@ -409,7 +409,7 @@ std::vector<std::string> split(std::string_view text, char separator) {
 bool is_choice(const Setting& setting, std::string_view text) {
   if (!setting.choices) return true;
   const std::vector<std::string> choices = split(setting.choices, '|');
-  return std::find(choices.begin(), choices.end(), text) != choices.end();
+  return std::ranges::contains(choices, text);
 }
 
 std::string toml_quoted(std::string_view text) {
@@ -473,7 +473,7 @@ std::string range_text(const Setting& setting) {
 
 std::optional<std::string> assign(Settings& settings, const Setting& setting,
                                   std::string_view text) {
-  const std::string must_be = "must be " + range_text(setting);
+  std::string must_be = "must be " + range_text(setting);
   if (const auto* member = std::get_if<uint64_t Settings::*>(&setting.member)) {
     const std::optional<uint64_t> number = parse_number(text);
     if (!number || *number < setting.min || *number > setting.max) return must_be;

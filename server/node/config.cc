@@ -296,7 +296,7 @@ std::string stored_node_id(const Settings& settings) {
 void derive_node_id(Config& config) {
   Settings& s = config.settings;
   // After --fresh-start, a cloned disk must not take the name of its original.
-  const bool uses_disk = !config.fresh_start && s.data_dir.find("{node_id}") == std::string::npos;
+  const bool uses_disk = !config.fresh_start && !s.data_dir.contains("{node_id}");
   s.node_id = uses_disk ? stored_node_id(s) : "";
   if (s.node_id.empty()) {
     s.node_id = host_name();

@@ -140,7 +140,7 @@ TEST_CASE("flags may be written with dashes, and a lone boolean flag means true"
 TEST_CASE("an unknown setting is reported with its origin and a suggestion") {
   CHECK(only_error(load_text("zone = \"a\"\n  htpp_port = 4001\n")) ==
         "file.toml:2:3: unknown setting htpp_port; did you mean http_port?");
-  CHECK(only_error(load({"--port", "6379"})).find("redis_port") != std::string::npos);
+  CHECK(only_error(load({"--port", "6379"})).contains("redis_port"));
   CHECK(only_error(load({"--colour=red"})) == "flag --colour: unknown setting colour");
   CHECK(only_error(load({"serve"})) ==
         "unexpected argument serve; pass settings as --<name> <value>");

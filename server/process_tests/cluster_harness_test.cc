@@ -27,9 +27,7 @@ Json get_json(NodeProcess& node, const std::string& target) {
 
 }  // namespace
 
-bool has_substring(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+bool has_substring(const std::string& text, const std::string& part) { return text.contains(part); }
 
 Cluster::Cluster(size_t count, std::vector<std::string> flags) : flags_(std::move(flags)) {
   for (size_t number = 1; number <= count; ++number) {
@@ -46,7 +44,7 @@ NodeProcess& Cluster::add_node() {
   const size_t number = nodes_.size() + 1;
   std::vector<std::string> flags = {"--node_id", fmt::format("node{}", number),
                                     "--sync_interval_ms", "200"};
-  if (std::find(flags_.begin(), flags_.end(), "--durability") == flags_.end())
+  if (!std::ranges::contains(flags_, "--durability"))
     flags.insert(flags.end(), {"--durability", "buffered"});
   flags.insert(flags.end(), flags_.begin(), flags_.end());
   nodes_.push_back(

@@ -21,7 +21,7 @@ TEST_CASE("nodes with IPv6 addresses log and advertise them and connect to each 
   second.set_network("::", "");
   first.start();
   second.start({"--advertise", "::1", "--insecure"});
-  CHECK(first.log().find("http [::1]:" + std::to_string(first.http_port())) != std::string::npos);
+  CHECK(first.log().contains("http [::1]:" + std::to_string(first.http_port())));
   const io::HttpClientResponse members = first.http("GET", "/admin/members");
   CHECK(json::parse(members.body)["members"][0]["address"] == first.cluster_address());
   const ProgramResult joined = run_program(
@@ -40,7 +40,7 @@ TEST_CASE("a node that listens on the wildcard address requires an advertised ad
   node.set_network("0.0.0.0", "");
   node.launch();
   CHECK(node.wait(5000) == 2);
-  CHECK(node.log().find("set advertise to") != std::string::npos);
+  CHECK(node.log().contains("set advertise to"));
 }
 
 // Containers can get new addresses on restart. The configuration log cannot distribute them,

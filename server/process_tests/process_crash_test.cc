@@ -70,6 +70,7 @@ class Writer {
 // drains the responses that it had already sent.
 void load_and_kill(NodeProcess& node, History& history, uint32_t operations) {
   std::vector<Writer> writers;
+  writers.reserve(kWriters);
   for (uint32_t i = 0; i < kWriters; ++i) writers.emplace_back(node, i, history);
   for (uint32_t i = 0; i < operations; ++i) REQUIRE(writers[i % kWriters].step());
   REQUIRE(kill(node.pid(), SIGKILL) == 0);

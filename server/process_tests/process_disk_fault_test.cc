@@ -116,6 +116,7 @@ class FaultTest {
     NodeProcess& node = *nodes_[victim];
     Control& faults = disks_[victim].faults();
     std::vector<std::jthread> threads;
+    threads.reserve(clients_.size());
     for (ModelClient& client : clients_)
       threads.emplace_back([this, &client](const std::stop_token& stop) { send(client, stop); });
     uint64_t goal = succeeded_ + 50 + random_() % 200;

@@ -235,7 +235,7 @@ TEST_CASE("a flipped byte in a table file is reported and never served") {
                         node.has_exited();
     if (exited) {
       CHECK(node.wait() == 1);
-      CHECK(node.log().find("Corruption") != std::string::npos);
+      CHECK(node.log().contains("Corruption"));
       io::flip_bit(location->file, location->offset, 6);
       continue;
     }

@@ -14,9 +14,7 @@
 namespace vordb::server::process_limits_test {
 namespace {
 
-bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+bool contains(const std::string& text, const std::string& part) { return text.contains(part); }
 
 // Puts a pseudo-random value of `bytes` bytes. Returns "ok", or a description of the error.
 std::string put(io::FrameClient& client, uint32_t key, size_t bytes) {

@@ -184,7 +184,7 @@ TEST_CASE("recorder: scripts that depend on the CPU time or on addresses replay 
                          .value = redis::encode_command(redis::ArgumentList{"eval", source, "0"})});
       return reply.value + reply.error.message;
     };
-    CHECK(evaluate("while true do end").find("CPU time") != std::string::npos);
+    CHECK(evaluate("while true do end").contains("CPU time"));
     CHECK(evaluate("local t, order = {}, '' for i = 1, 99 do t[{}] = i end "
                    "for _, i in pairs(t) do order = order .. i end return order")
               .starts_with("$189"));

@@ -95,9 +95,9 @@ TEST_CASE("unknown variables and service links are warnings") {
       {"VORDB_DURABLITY", "fsync"}};
   const ProgramResult result = run_program("vordb", {"--print-config"}, environment);
   CHECK(result.exit_status == 0);
-  CHECK(result.out.find("http_port = 4001") != std::string::npos);
-  for (const auto& each : environment) CHECK(result.err.find(each.first) != std::string::npos);
-  CHECK(result.err.find("did you mean durability?") != std::string::npos);
+  CHECK(result.out.contains("http_port = 4001"));
+  for (const auto& each : environment) CHECK(result.err.contains(each.first));
+  CHECK(result.err.contains("did you mean durability?"));
   CHECK(run_program("vordb-cli", {"secret"}, environment).exit_status == 0);
 }
 
@@ -105,8 +105,8 @@ TEST_CASE("warnings and errors about settings escape control characters") {
   for (const ProgramResult& result :
        {run_program("vordb", {"--print-config"}, {{"VORDB_\x1b[2J", "x"}}),
         run_program("vordb", {"--print-config"}, {{"VORDB_SHARDS", "\x1b[2J"}})}) {
-    CHECK(result.err.find("\\x1b[2J") != std::string::npos);
-    CHECK(result.err.find('\x1b') == std::string::npos);
+    CHECK(result.err.contains("\\x1b[2J"));
+    CHECK(!result.err.contains('\x1b'));
   }
 }
 
@@ -120,7 +120,7 @@ TEST_CASE("options that discard data are accepted only as flags") {
           run_program("vordb", {"--print-config"}, {{"VORDB_FRESH_START", value}}),
           run_program("vordb", {"--print-config"}, {{"VORDB_ACCEPT_LOG_LOSS", value}})}) {
       CHECK(result.exit_status == (value == "true" ? 2 : 0));
-      CHECK(result.err.find("only as a command-line flag") != std::string::npos);
+      CHECK(result.err.contains("only as a command-line flag"));
     }
   }
 }

@@ -13,9 +13,7 @@
 namespace vordb::server::process_test {
 namespace {
 
-bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+bool contains(const std::string& text, const std::string& part) { return text.contains(part); }
 
 pb::Response call(io::FrameClient& client, const pb::Request& request) {
   pb::Response response;

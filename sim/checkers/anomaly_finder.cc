@@ -59,7 +59,7 @@ bool acquires_lock(const Step& step) {
   return step.reply &&
          (step.command[0] == "SETNX" ? step.reply->text == "1"
                                      : step.command[0] == "SET" && step.reply->type == '+' &&
-                                           std::ranges::count(step.command, "NX") != 0);
+                                           std::ranges::contains(step.command, "NX"));
 }
 
 bool is_increment(const Step& step) {
@@ -98,7 +98,7 @@ std::string describe(const RedisCall& call, const Step& step) {
 std::optional<RedisModel> revealed_state(const Step& step, RedisTime time) {
   const RedisCommand& command = step.command;
   const std::string& name = command[0];
-  const auto has = [&](const char* option) { return std::ranges::count(command, option) != 0; };
+  const auto has = [&](const char* option) { return std::ranges::contains(command, option); };
   const bool replaces =
       name == "SET" ? !has("KEEPTTL") && !has("XX") && !has("NX") : name.ends_with("SETEX");
   RedisModel model;
@@ -304,7 +304,7 @@ std::string format_redis_command(const RedisCommand& command) {
       absl::StrJoin(command, " ", [](std::string* out, const std::string& word) {
         const std::string shown =
             absl::CHexEscape(anomalies::shortened(word, anomalies::kMaxQuotedBytes / 2));
-        *out += word.empty() || word.find(' ') != std::string::npos ? "'" + shown + "'" : shown;
+        *out += word.empty() || word.contains(' ') ? "'" + shown + "'" : shown;
       });
   return anomalies::shortened(text, 2 * anomalies::kMaxQuotedBytes);
 }

@@ -1,6 +1,7 @@
 #include "sim/checkers/counter_model.h"
 
 #include <algorithm>
+#include <bit>
 
 namespace vordb::sim {
 
@@ -115,7 +116,7 @@ bool CounterModel::can_reach(const IncrementSums& sums, __int128 target, bool ne
   // Gray code: each step flips one member of the subset.
   uint32_t chosen = 0;
   for (uint32_t i = 1; i < (1u << sums.optional_amounts.size()); ++i) {
-    const int flip = __builtin_ctz(i);
+    const int flip = std::countr_zero(i);
     chosen ^= 1u << flip;
     sum += (chosen >> flip & 1) ? sums.optional_amounts[size_t(flip)]
                                 : -__int128{sums.optional_amounts[size_t(flip)]};
@@ -171,7 +172,7 @@ void CounterModel::confirm_increments(int64_t value, Span span) {
     bool explains = false;
     for (uint32_t i = 0; i < (1u << sums.optional_amounts.size()); ++i) {
       if (i > 0) {
-        const size_t flip = size_t(__builtin_ctz(i));
+        const size_t flip = size_t(std::countr_zero(i));
         chosen ^= 1u << flip;
         sum += (chosen >> flip & 1) ? sums.optional_amounts[flip]
                                     : -__int128{sums.optional_amounts[flip]};
@@ -183,8 +184,7 @@ void CounterModel::confirm_increments(int64_t value, Span span) {
     if (!explains) continue;
     std::vector<uint64_t> counted;
     for (size_t i = 0; i < sums.calls.size(); ++i) {
-      if ((always >> i & 1) != 0 &&
-          (!any || std::find(common.begin(), common.end(), sums.calls[i]) != common.end()))
+      if ((always >> i & 1) != 0 && (!any || std::ranges::contains(common, sums.calls[i])))
         counted.push_back(sums.calls[i]);
     }
     common = std::move(counted);
@@ -192,7 +192,7 @@ void CounterModel::confirm_increments(int64_t value, Span span) {
     if (common.empty()) return;
   }
   for (Add& add : adds_) {
-    if (std::find(common.begin(), common.end(), add.call) == common.end()) continue;
+    if (!std::ranges::contains(common, add.call)) continue;
     add.is_certain = add.was_observed = true;
     add.end = std::min(add.end, span.end);
   }

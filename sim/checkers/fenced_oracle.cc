@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace vordb::sim {
@@ -85,7 +84,7 @@ void FencedOracle::check_log(const Key& key, const Call& call, const std::string
                              Findings& findings) {
   findings.record_check(Property::kRedisWritesKept, call.earlier != 0);
   for (size_t i = 0; i < call.earlier; ++i) {
-    if (absl::StrContains(log, key.acknowledged[i])) continue;
+    if (log.contains(key.acknowledged[i])) continue;
     return findings.record_violation(
         Property::kRedisWritesKept,
         absl::StrCat(key.name, " lacks the acknowledged entry ", key.acknowledged[i], ": ", log));

@@ -1,6 +1,7 @@
 #include "sim/checkers/redis_model.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -170,7 +171,7 @@ std::optional<RedisValue> RedisModel::run(const RedisCommand& command, RedisTime
 
 size_t RedisModel::transaction_members(const RedisCommand& next) const {
   size_t most = 0;
-  for (const RedisCommand& command : transaction_.value_or(std::vector<RedisCommand>{next})) {
+  for (const RedisCommand& command : transaction_ ? *transaction_ : std::span(&next, 1)) {
     const size_t position = command[0].starts_with("EVAL") ? 3 : 1;
     for (const RedisKeys& keys : states_) {
       const auto key = command.size() > position ? keys.find(command[position]) : keys.end();

@@ -48,7 +48,7 @@ bool check_private_keys(const RedisExchange& exchange, size_t max_members, Redis
     const RedisCommand& command = exchange.commands[i];
     const bool is_aborted =
         actual.is_error("EXECABORT") || (command[0].starts_with("EVAL") && actual.is_error("ERR") &&
-                                         actual.text.find("too much data") != std::string::npos);
+                                         actual.text.contains("too much data"));
     if (is_redis_rejection(actual) ||
         (is_aborted && model.transaction_members(command) > max_members)) {
       model.discard_transaction();
@@ -56,7 +56,7 @@ bool check_private_keys(const RedisExchange& exchange, size_t max_members, Redis
     }
     // A knob has lowered the limit for a script that deletes and lists a key to a few members.
     if (max_members < kFewMembers && actual.is_error("ERR") &&
-        actual.text.find("members in a key that it lists") != std::string::npos) {
+        actual.text.contains("members in a key that it lists")) {
       findings.record_excuse(Property::kRedisSequential);
       return false;
     }

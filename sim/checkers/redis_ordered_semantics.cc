@@ -99,7 +99,7 @@ std::vector<Scored> select_range(const RedisCommand& command, std::vector<Scored
   if (is_any(command, {"ZRANGE", "ZREVRANGE", "ZREMRANGEBYRANK"}) &&
       !find_option(command, "BYSCORE"))
     return index_range(command, members);
-  const bool is_by_name = command[0].find("LEX") != std::string::npos;
+  const bool is_by_name = command[0].contains("LEX");
   std::erase_if(members, [&](const Scored& member) {
     return !is_within(member, command[2], !is_reverse, is_by_name) ||
            !is_within(member, command[3], is_reverse, is_by_name);
@@ -184,7 +184,7 @@ std::optional<RedisValue> run_on_sorted_set(const RedisCommand& command, Members
   }
   if (pops) {
     members.resize(std::min(members.size(), size_t(command.size() > 2 ? number(command[2]) : 1)));
-  } else if (name.ends_with("COUNT") || name.find("RANGE") != std::string::npos) {
+  } else if (name.ends_with("COUNT") || name.contains("RANGE")) {
     members = select_range(command, std::move(members), is_reverse);
   } else {
     return std::nullopt;

@@ -24,7 +24,7 @@ RedisValue integer(Number value) {
 inline int64_t number(const std::string& text) { return parse_redis_integer(text).value_or(0); }
 
 inline bool is_any(const RedisCommand& command, std::initializer_list<std::string_view> names) {
-  return std::ranges::count(names, command[0]) != 0;
+  return std::ranges::contains(names, command[0]);
 }
 
 // Returns the position of an option, or 0.

@@ -99,7 +99,7 @@ bool is_time(const std::string& word, int64_t min) {
 // Converts the options of SET or GETEX to upper case. Returns false if one is invalid.
 bool normalize_options(RedisCommand& command) {
   const auto is_among = [](const std::string& word, std::initializer_list<std::string_view> names) {
-    return std::ranges::count(names, word) != 0;
+    return std::ranges::contains(names, word);
   };
   for (size_t i = 2; i < command.size(); ++i) {
     const bool is_value = i == 2 && command[0] == "SET";
@@ -295,7 +295,7 @@ class Execution {
     actual_ = nullptr;
     redis::run_script({words[1], std::span(words).subspan(2, 1), std::span(words).subspan(3)},
                       handle, budget, out);
-    is_inexact_ |= budget.is_aborted() || command[1].find("random") != std::string::npos;
+    is_inexact_ |= budget.is_aborted() || command[1].contains("random");
     return RedisValue::parse(encoded).value_or(error());
   }
 
@@ -410,7 +410,7 @@ class Execution {
   RedisValue run_on_members(const RedisCommand& command, Members& members) {
     // Redis does not define a range of names unless all scores are equal.
     const auto differs = [&](const auto& each) { return each.second != members.begin()->second; };
-    if (command[0].find("LEX") != std::string::npos && std::ranges::any_of(members, differs)) {
+    if (command[0].contains("LEX") && std::ranges::any_of(members, differs)) {
       is_inexact_ |= command[0] == "ZREMRANGEBYLEX";
       return actual_ && actual_->type != '-' ? *actual_ : array();
     }
@@ -464,7 +464,7 @@ class Execution {
     RedisValue page = array(command[0] == "SSCAN" ? 1 : 2);
     for (const auto& [member, value] : members) {
       if (match != 0 && !member.ends_with(command[match + 1].substr(1))) continue;
-      if (is_partial && std::ranges::count(actual_->items[1].items, member, &RedisValue::text) == 0)
+      if (is_partial && !std::ranges::contains(actual_->items[1].items, member, &RedisValue::text))
         continue;
       page.items.push_back(bulk(member));
       if (command[0] != "SSCAN") page.items.push_back(bulk(value));

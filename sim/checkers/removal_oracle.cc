@@ -90,7 +90,7 @@ void RemovalOracle::cancel_seen_writes(Key& key, const Call& call, const ClientR
     const auto seen = write.seen.find(call.node);
     if (seen == write.seen.end() || seen->second.begin <= valid_after ||
         seen->second.end >= call.span.begin ||
-        (is_removal && std::count(call.elements.begin(), call.elements.end(), write.element) == 0))
+        (is_removal && !std::ranges::contains(call.elements, write.element)))
       continue;
     write.cancelled_by = call.id;
     write.cancelled_at = call.span.begin;

@@ -22,8 +22,7 @@ void SetOracle::for_each_cleared(const Call& call, Key& key, Visitor&& visit) {
   if (context_.is_single_node() || ttl_ms(call) == 0 || call.operation == Operation::kDelete)
     return;
   for (uint32_t element = 0; element < key.elements.size(); ++element) {
-    if (std::find(call.elements.begin(), call.elements.end(), element) == call.elements.end())
-      visit(key.elements[element].presence);
+    if (!std::ranges::contains(call.elements, element)) visit(key.elements[element].presence);
   }
 }
 

@@ -150,8 +150,7 @@ std::shared_ptr<const SessionGuarantee> WeakSetOracle::implied_guarantee(const C
   std::vector<SessionGuarantee::RequiredWrite>& parts = guarantee->required_writes;
   std::erase_if(parts, [&](const SessionGuarantee::RequiredWrite& part) {
     return call.operation == Operation::kDelete ||
-           std::find(call.elements.begin(), call.elements.end(), part.element) !=
-               call.elements.end();
+           std::ranges::contains(call.elements, part.element);
   });
   if (call.operation != Operation::kSetAdd) return guarantee;
   for (const uint32_t element : call.elements)

@@ -42,6 +42,7 @@ std::optional<Configuration> ConfigLog::next_with(const ConfigEntry& entry,
   switch (entry.kind) {
     case ConfigEntry::Kind::kMove: {
       std::vector<NodeNumber> owners;
+      owners.reserve(entry.owners.size());
       for (const size_t owner : entry.owners) owners.push_back(SmallCluster::number(owner));
       cluster::move_partition(next, kPartition, 0, std::move(owners));
       break;

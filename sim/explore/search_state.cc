@@ -47,7 +47,7 @@ bool is_deviation(Step::Kind kind) {
 bool allows_deviation(const Exploration& exploration, Step::Kind kind) {
   const std::vector<Step::Kind>& only = exploration.deviation_kinds;
   return !exploration.exhaustive && is_deviation(kind) &&
-         (only.empty() || std::find(only.begin(), only.end(), kind) != only.end());
+         (only.empty() || std::ranges::contains(only, kind));
 }
 
 }  // namespace

@@ -167,7 +167,7 @@ TEST_CASE("search: a path is recorded with its default-schedule suffix and repla
   path.choices = {0, 0, 0};
   path.ends_with_default_schedule = true;
   const RecordedCounterexample recorded = record_counterexample(move, path);
-  CHECK(recorded.timeline.find("\n   4  switching to the default schedule\n") != std::string::npos);
+  CHECK(recorded.timeline.contains("\n   4  switching to the default schedule\n"));
   const auto recording = vordb::sim::read_recording(recorded.bytes);
   REQUIRE(recording.ok());
   const auto decoded = parse_exploration(*recording);

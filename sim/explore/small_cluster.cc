@@ -38,6 +38,7 @@ const Knobs kKnobs = eager_knobs();
 SmallCluster::SmallCluster(size_t nodes, uint64_t timeout_ms, size_t remote_nodes)
     : TestCluster(kKnobs), timeout_ms_(timeout_ms) {
   std::vector<std::string> members;
+  members.reserve(nodes);
   for (size_t i = 0; i < nodes; ++i) {
     members.push_back(name(i) + "=" + address_of(i));
   }
@@ -191,6 +192,7 @@ std::pair<uint64_t, uint64_t> SmallCluster::fingerprint(PacketOrder order) const
   for (const Cow<Node>& node : shared_nodes()) add(node.digest(digest_of));
   add(move_reports_.digest([](const auto& reports) { return digest_of_fields(reports); }));
   std::vector<const Packet*> sorted;
+  sorted.reserve(packets_.size());
   for (const Packet& packet : packets_) sorted.push_back(&packet);
   if (order != PacketOrder::kTotal) {
     std::stable_sort(sorted.begin(), sorted.end(), [&](const Packet* a, const Packet* b) {

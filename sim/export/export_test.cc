@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "absl/strings/match.h"
 #include "sim/export/mermaid.h"
 #include "sim/export/perfetto.h"
 #include "sim/export/sample_timeline_test.h"
@@ -41,7 +42,7 @@ TEST_CASE("export: non-text bytes do not break any format") {
   timeline.events[5].input = "a\xff\x01\n{b";
   timeline.events[5].received_messages[0].name = "a\xff\x01\n;b";
   CHECK_FALSE(nlohmann::json::parse(to_perfetto(timeline), nullptr, false).is_discarded());
-  CHECK(to_mermaid(timeline)->find("n0->>n1: [6] 0.001201 s a???#59;b\n") != std::string::npos);
+  CHECK(to_mermaid(timeline)->contains("n0->>n1: [6] 0.001201 s a???#59;b\n"));
 }
 
 TEST_CASE("export: an oversized diagram is rejected with a remedy") {
@@ -55,28 +56,28 @@ TEST_CASE("export: an oversized diagram is rejected with a remedy") {
   const absl::Status status = to_mermaid(timeline).status();
   CHECK(status.code() == absl::StatusCode::kInvalidArgument);
   CHECK(status.message().find("has 401 messages") == 0);
-  CHECK(status.message().find("--from-event and --until") != std::string::npos);
+  CHECK(absl::StrContains(status.message(), "--from-event and --until"));
 }
 
 TEST_CASE("export: two client notes in one event both appear") {
   Timeline timeline = sample_timeline();
   timeline.events[1].notes.push_back({EventSource::client(0), "call 0 abandoned"});
   const std::string diagram = *to_mermaid(timeline);
-  CHECK(diagram.find("c0->>n0: [3] 0.001100 s register_put of client 0\n") != std::string::npos);
-  CHECK(diagram.find("Note over c0: [2] call 1 register_put 1/1") != std::string::npos);
-  CHECK(diagram.find("Note over c0: [2] call 0 abandoned\n") != std::string::npos);
+  CHECK(diagram.contains("c0->>n0: [3] 0.001100 s register_put of client 0\n"));
+  CHECK(diagram.contains("Note over c0: [2] call 1 register_put 1/1"));
+  CHECK(diagram.contains("Note over c0: [2] call 0 abandoned\n"));
 }
 
 TEST_CASE("export: a partial timeline includes ongoing faults and no incomplete flows") {
   Timeline timeline = sample_timeline();
   timeline.events.erase(timeline.events.begin(), timeline.events.begin() + 5);
-  CHECK(to_perfetto(timeline).find("\"id\":6") == std::string::npos);
+  CHECK(!to_perfetto(timeline).contains("\"id\":6"));
   const std::string diagram = *to_mermaid(timeline);
-  CHECK(diagram.find("since 0.001200 s, until 0.006200 s: partition") != std::string::npos);
-  CHECK(diagram.find("n0->>n1: [6]") != std::string::npos);
+  CHECK(diagram.contains("since 0.001200 s, until 0.006200 s: partition"));
+  CHECK(diagram.contains("n0->>n1: [6]"));
   // The sender of the response is unknown.
-  CHECK(diagram.find("Note over c0: [8] call 1") != std::string::npos);
-  CHECK(diagram.find(">>c0") == std::string::npos);
+  CHECK(diagram.contains("Note over c0: [8] call 1"));
+  CHECK(!diagram.contains(">>c0"));
 }
 
 }  // namespace

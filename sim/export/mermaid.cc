@@ -20,7 +20,7 @@ constexpr size_t kMaxText = 120;
 std::string escaped(std::string_view text) {
   std::string result;
   for (const char c : to_single_line(text.substr(0, kMaxText))) {
-    if (std::string_view(";#%<>&$\\{}`").find(c) == std::string_view::npos)
+    if (!std::string_view(";#%<>&$\\{}`").contains(c))
       result += c;
     else
       absl::StrAppend(&result, "#", int(c), ";");

@@ -97,6 +97,7 @@ std::string microseconds(uint64_t ns) {
 std::vector<Slice> slices_of(const Timeline& timeline) {
   std::map<std::pair<uint64_t, uint64_t>, uint64_t> group_sizes;  // by thread and timestamp
   std::vector<uint64_t> ranks;                                    // each event's rank in its group
+  ranks.reserve(timeline.events.size());
   for (const TimelineEvent& event : timeline.events)
     ranks.push_back(group_sizes[{track_of(event).thread, event.time_us}]++);
   std::vector<Slice> slices(timeline.events.size());

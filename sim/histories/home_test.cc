@@ -347,7 +347,7 @@ TEST_CASE_FIXTURE(Cluster, "H4: a node that was paused reconnects before it fall
   const auto set_links = [&](bool is_open) {
     harness.link_filter = [=](size_t from, size_t to, const pb::PeerMessage&) {
       const bool is_lost =
-          lost_links.empty() || std::ranges::count(lost_links, from + to - paused) != 0;
+          lost_links.empty() || std::ranges::contains(lost_links, from + to - paused);
       return !is_open && is_lost && (from == paused || to == paused);
     };
     for (const size_t peer : lost_links) harness.report_link(paused, peer, is_open);

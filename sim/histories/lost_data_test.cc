@@ -6,7 +6,6 @@
 #include <map>
 #include <string>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "core/cluster/config/ring.h"
@@ -29,7 +28,7 @@ MemoryDisk::Records entries_of(Sites& c, size_t node, std::string_view part = {}
   for (const auto& [key, value] : c.disk(node).records()) {
     const std::string& name = key.second;
     if (key.first != kMetaFamily && name.size() > vnode::kTablePrefixBytes &&
-        name[vnode::kTablePrefixBytes - 1] == char(table) && name.find(part) != std::string::npos)
+        name[vnode::kTablePrefixBytes - 1] == char(table) && name.contains(part))
       entries.emplace(key, value);
   }
   return entries;
@@ -208,7 +207,7 @@ TEST_CASE("D23: the partial copies of a lost partition are merged") {
   REQUIRE(entries_of(c, 1).size() < copied);
   c.destroy('a');
   c.link_filter = nullptr;
-  CHECK(c.change(1, {.kind = Kind::kRemove, .site = "a"}).find("8 of 8") != std::string::npos);
+  CHECK(c.change(1, {.kind = Kind::kRemove, .site = "a"}).contains("8 of 8"));
   REQUIRE(c.change(1, {.kind = Kind::kRemove, .accept_loss = true, .site = "a"}) == "");
   c.run_for(30'000);
   CHECK(entries_of(c, 1).size() == copied);
@@ -292,7 +291,7 @@ TEST_CASE("D16: replicas converge after the loss of the source of an oversized k
   c.lose_source(home, first, /*parts=*/1);
   c.heal();
   CHECK(entries_of(c, first, "key") == entries_of(c, second, "key"));
-  CHECK(c.redis(second, "HVALS key").find("new") != std::string::npos);
+  CHECK(c.redis(second, "HVALS key").contains("new"));
 }
 
 TEST_CASE("D16: a new owner gets the part of an oversized key that the survivor has copied") {
@@ -404,7 +403,7 @@ TEST_CASE("D24: the listings and reads of a backup include a record that one dis
       ClientReply reply = c.run(victim, request);
       for (int retry = 0; retry < 5 && reply.error.code == ErrorCode::kCorrupt; ++retry)
         reply = c.run(victim, request);
-      CHECK((reply.items.size() == 1 || reply.value.find("value") != std::string::npos));
+      CHECK((reply.items.size() == 1 || reply.value.contains("value")));
     }
   }
 }
@@ -416,9 +415,8 @@ TEST_CASE("H12: a backup includes a list element that one disk has lost") {
   c.run_for(3'000);
   const size_t home = home_of(c, "key");
   MemoryDisk::Records kept = entries_of(c, home, "key");
-  REQUIRE(std::erase_if(kept, [](const auto& record) {
-            return record.second.find("second") != std::string::npos;
-          }) == 1);
+  REQUIRE(std::erase_if(kept,
+                        [](const auto& record) { return record.second.contains("second"); }) == 1);
   tamper(c, home, "key", kept);
   std::string reply;
   for (const char* command : {"TYPE key", "LRANGE key 0 -1"}) {
@@ -426,7 +424,7 @@ TEST_CASE("H12: a backup includes a list element that one disk has lost") {
     request.all_replicas = true;
     reply = run_until_repaired(c, home, request);
   }
-  CHECK(reply.find("second") != std::string::npos);
+  CHECK(reply.contains("second"));
 }
 
 TEST_CASE("H12: a home does not build on a record that its disk has lost or reverted") {
@@ -472,8 +470,7 @@ TEST_CASE("H12: a home does not build on a lost summary, member or row of a larg
     MemoryDisk::Records kept = entries_of(c, home, "key");
     REQUIRE(std::erase_if(kept, [&](const auto& record) {
               const std::string& name = record.first.second;
-              return name[name.find("key") + 3] == tag &&
-                     (name + record.second).find(part) != std::string::npos;
+              return name[name.find("key") + 3] == tag && (name + record.second).contains(part);
             }) == 1);
     tamper(c, home, "key", kept);
     return run_until_repaired(c, command);
@@ -720,8 +717,7 @@ TEST_CASE("D24: a write that replaces a lost element does not confirm its remova
     c.run_for(3'000);
     tamper(c, 0, "victim");
     c.link_filter = [&](size_t from, size_t, const pb::PeerMessage& m) {
-      return from == writer && !m.has_read_reply() &&
-             absl::StrContains(m.SerializeAsString(), "victim");
+      return from == writer && !m.has_read_reply() && m.SerializeAsString().contains("victim");
     };
     add.w = 1;
     REQUIRE(c.succeeds(writer, add));

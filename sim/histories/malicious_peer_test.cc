@@ -301,7 +301,7 @@ std::string own_key(const Cluster& cluster, int count) {
     const uint16_t partition =
         cluster::partition_of(cluster::ring_hash(kDefaultLww, key), configuration.ring_size);
     const auto owners = configuration.owners({3, partition}, 0);
-    if (i == 100 || std::find(owners.begin(), owners.end(), own) != owners.end()) return key;
+    if (i == 100 || std::ranges::contains(owners, own)) return key;
   }
 }
 

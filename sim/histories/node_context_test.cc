@@ -67,7 +67,7 @@ struct Cluster {
     for (const NodeNumber owner : configuration->owners({3, partition}, 0))
       nodes.push_back(owner - 1);
     for (size_t node = 0; node < harness.nodes(); ++node) {
-      if (std::count(nodes.begin(), nodes.end(), node) == 0) nodes.push_back(node);
+      if (!std::ranges::contains(nodes, node)) nodes.push_back(node);
     }
   }
 

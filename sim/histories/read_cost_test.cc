@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "core/env/vnode_knobs.h"
 #include "sim/histories/sites_harness_test.h"
@@ -103,11 +102,9 @@ TEST_CASE("O7: an insertion between two pages does not displace the end of a who
     return c.run(0, request).value;
   };
   const std::string linsert = "LINSERT k BEFORE element39" + padding + " new";
-  CHECK(absl::StrContains(read_in_two_pages("RPUSH k", linsert, "LRANGE k 0 -1"), "element39"));
-  CHECK(absl::StrContains(read_in_two_pages("ZADD k 0", "ZADD k 0 element38", "ZRANGE k 0 -1"),
-                          "element39"));
-  CHECK_FALSE(
-      absl::StrContains(read_in_two_pages("RPUSH k", linsert, "LRANGE k 0 29"), "element39"));
+  CHECK(read_in_two_pages("RPUSH k", linsert, "LRANGE k 0 -1").contains("element39"));
+  CHECK(read_in_two_pages("ZADD k 0", "ZADD k 0 element38", "ZRANGE k 0 -1").contains("element39"));
+  CHECK_FALSE(read_in_two_pages("RPUSH k", linsert, "LRANGE k 0 29").contains("element39"));
 }
 
 TEST_CASE("listing: large values shorten the pages, and are read about once") {
@@ -191,6 +188,7 @@ TEST_CASE("reads: a small result of a large load is not first tried with too few
     return false;
   };
   std::vector<ClientId> clients;
+  clients.reserve(300);
   for (size_t i = 0; i < 300; ++i)
     clients.push_back(c.submit(i % 3, Sites::redis_request("ZCOUNT key 0 2")));
   c.run_for(500);

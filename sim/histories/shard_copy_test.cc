@@ -257,6 +257,7 @@ std::pair<std::vector<uint64_t>, std::vector<std::pair<uint64_t, uint64_t>>> clu
   }
   harness.run_for(20'000);
   std::vector<uint64_t> sent;
+  sent.reserve(harness.sent_messages.size());
   for (const ClusterHarness::SentMessage& message : harness.sent_messages)
     sent.push_back(digest_of(message.bytes));
   std::vector<std::pair<uint64_t, uint64_t>> fingerprints;

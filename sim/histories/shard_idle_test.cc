@@ -203,7 +203,7 @@ TEST_CASE("idle: an unreachable owner delays garbage collection only in its own 
     const uint64_t hash = cluster::ring_hash(default_bucket(BucketType::kPnCounter), name);
     const uint16_t partition = cluster::partition_of(hash, configuration.ring_size);
     const auto owners = configuration.owners(PlacementId{3, partition}, 0);
-    if (std::find(owners.begin(), owners.end(), unreachable) != owners.end()) continue;
+    if (std::ranges::contains(owners, unreachable)) continue;
     unaffected_keys.push_back(name);
     idle.execute(0, Operation::kCounterIncrement, name);
   }

@@ -45,7 +45,7 @@ TEST_CASE("S1: a node without a site does not join named sites") {
   c.add_node();
   c.run_for(5'000);
   CHECK(c.configuration(0).members.size() == 1);
-  CHECK(c.shard(1).stats(0).joining_reason.find("has no site") != std::string::npos);
+  CHECK(c.shard(1).stats(0).joining_reason.contains("has no site"));
 }
 
 TEST_CASE("S2: quorums count within a site, and one that is too small rejects at once") {
@@ -665,9 +665,8 @@ TEST_CASE("C25: the removal of a site that has not handed off its writes require
   c.run_for(2'000);
   REQUIRE(c.configuration(0).member(4)->status == MemberStatus::kLeaving);
   c.destroy('b');
-  CHECK(c.change(0, {.kind = Kind::kRemove, .site = "b"}).find("accept_loss") != std::string::npos);
-  CHECK(c.change(0, {.kind = Kind::kRemove, .node = "n4"}).find("accept_loss") !=
-        std::string::npos);
+  CHECK(c.change(0, {.kind = Kind::kRemove, .site = "b"}).contains("accept_loss"));
+  CHECK(c.change(0, {.kind = Kind::kRemove, .node = "n4"}).contains("accept_loss"));
   CHECK(c.change(0, {.kind = Kind::kRemove, .accept_loss = true, .site = "b"}) == "");
 }
 
@@ -709,7 +708,7 @@ TEST_CASE("F3: a survivor with only part of a snapshot completes that partition"
   c.run_for(10'000);
   REQUIRE(c.count(0, Operation::kCounterIncrement, ClientReply::Kind::kOk) == kKeys);
   c.destroy('a');
-  CHECK(c.force(3, "b", false).find("8 of 8 partitions") != std::string::npos);
+  CHECK(c.force(3, "b", false).contains("8 of 8 partitions"));
   CHECK(c.force(3, "b") == "");
   c.heal();
   c.write_keys(3);

@@ -424,7 +424,7 @@ void VnodeHistory::run_sync(const SyncRound& round) {
 // A wiped node is rebuilt from a single owner, whose snapshot represents removals only by absence.
 // The third owner, which has missed the removals, then repairs the key on the rebuilt node.
 void VnodeHistory::rebuild_from(NodeNumber node, NodeNumber source) {
-  const NodeNumber other = NodeNumber(6 - node - source);
+  const NodeNumber other = 6 - node - source;
   const std::string key = chooser_.below(2) == 0 ? "s" : "w";
   for (uint64_t left = 1 + chooser_.below(4); left > 0; --left) {
     remove_observed(source, key, kDefaultSet);

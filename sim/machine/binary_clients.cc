@@ -97,7 +97,7 @@ std::optional<bool> BinaryClients::has_valid_login(const Connection& connection,
   const std::string hash = sha256(connection.credentials->secret);
   return std::ranges::any_of(frame.configuration->users, [&](const User& user) {
     return user.name == connection.credentials->user &&
-           std::ranges::count(user.secret_hashes, hash) != 0;
+           std::ranges::contains(user.secret_hashes, hash);
   });
 }
 

@@ -133,7 +133,7 @@ std::string first_violation(void (*tamper)(pb::PeerMessage& message)) {
 
 TEST_CASE("messages: a message in an impossible receiver state is a violation") {
   const auto check_contains = [](const std::string& text, const char* part) {
-    CHECK_MESSAGE(text.find(part) != std::string::npos, "'", text, "' does not contain ", part);
+    CHECK_MESSAGE(text.contains(part), "'", text, "' does not contain ", part);
   };
   check_contains(first_violation([](pb::PeerMessage& message) {
                    if (message.has_delta()) message.set_replication_n(10);

@@ -4,6 +4,7 @@
 #include "sim/machine/sim_disk.h"
 
 #include <algorithm>
+#include <bit>
 #include <memory>
 
 #include <doctest/doctest.h>
@@ -275,8 +276,7 @@ TEST_CASE("sim disk: silent rot flips one bit of a value, in snapshots too") {
   const std::string after = node.value("a");
   REQUIRE(after.size() == before.size());
   int bits = 0;
-  for (size_t i = 0; i < after.size(); ++i)
-    bits += __builtin_popcount(uint8_t(after[i] ^ before[i]));
+  for (size_t i = 0; i < after.size(); ++i) bits += std::popcount(uint8_t(after[i] ^ before[i]));
   CHECK(bits == 1);
   ReadRequest request = point("a");
   request.snapshot = view;

@@ -174,7 +174,7 @@ void Chooser::look_ahead(StreamState& state, Draw& drawn) {
   // A fault applies to the first message, disk operation or crash point once it is due.
   const auto is_due = [&](const Draw& one) {
     return one.time_us < drawn.time_us + kMaxEarlyUs && one.value != 0 &&
-           std::ranges::count(kFaultDecisions, one.decision) != 0;
+           std::ranges::contains(kFaultDecisions, one.decision);
   };
   while (timed && state.script_position < script.size() &&
          script[state.script_position].time_us + kMaxLateUs < drawn.time_us &&

@@ -29,7 +29,7 @@ class Blamer {
       : recording_(recording), scenario_(scenario), options_(options) {}
 
   absl::StatusOr<BlameResult> run() {
-    if (const absl::Status status = replay_all(); !status.ok()) return status;
+    if (absl::Status status = replay_all(); !status.ok()) return status;
     blame_.forks = options_.forks;
     blame_.decisions = decisions_.size();
     uint64_t span = 0;

@@ -18,9 +18,7 @@ Numbers numbers(int count) {
   return list;
 }
 
-bool has(const Numbers& list, int number) {
-  return std::find(list.begin(), list.end(), number) != list.end();
-}
+bool has(const Numbers& list, int number) { return std::ranges::contains(list, number); }
 
 struct DdminResult {
   Numbers list;

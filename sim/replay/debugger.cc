@@ -119,10 +119,10 @@ std::vector<uint64_t> Debugger::causes(size_t max_events) const {
   const auto at = [this](uint64_t number) -> const Handled& { return causes_[number - 1]; };
   // These recur by themselves, so their causes explain nothing.
   const auto is_timer = [&](uint64_t number) {
-    return std::ranges::count(
-               std::array{EventKind::kTick, EventKind::kCheck, EventKind::kThink,
-                          EventKind::kRedisLoad, EventKind::kOpenLoop, EventKind::kBucketChange},
-               at(number).kind) != 0;
+    return std::ranges::contains(
+        std::array{EventKind::kTick, EventKind::kCheck, EventKind::kThink, EventKind::kRedisLoad,
+                   EventKind::kOpenLoop, EventKind::kBucketChange},
+        at(number).kind);
   };
   std::set<uint64_t, std::greater<>> events;
   for (uint64_t number = event_count(); number != 0 && events.size() < max_events;

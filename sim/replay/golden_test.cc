@@ -60,8 +60,8 @@ TEST_CASE("golden scripts: promoting a passing run keeps its timeline and few de
   int tries = 0;
   const auto golden = promote(recording, scenario, [&] { return ++tries < 400; });
   REQUIRE_MESSAGE(golden.ok(), golden.status().ToString());
-  CHECK(golden->expected_output.find("client 0: call") != std::string::npos);
-  CHECK(golden->expected_output.find("result PASS") != std::string::npos);
+  CHECK(golden->expected_output.contains("client 0: call"));
+  CHECK(golden->expected_output.contains("result PASS"));
   size_t decisions = 0, recorded = 0;
   for (const auto& [stream, drawn] : golden->script->streams) decisions += drawn.size();
   for (const auto& [stream, drawn] : recording.script->streams) recorded += drawn.size();
@@ -78,8 +78,7 @@ TEST_CASE("golden scripts: promotion fails if too many decisions remain when tim
   const auto golden =
       promote(run_and_record(scenario, 3).recording, scenario, [] { return false; });
   REQUIRE(!golden.ok());
-  CHECK(std::string(golden.status().message()).find("a golden script allows at most 1000") !=
-        std::string::npos);
+  CHECK(std::string(golden.status().message()).contains("a golden script allows at most 1000"));
 }
 
 TEST_CASE("golden scripts: a decision of any stream can be written and read back") {

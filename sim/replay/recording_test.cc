@@ -49,9 +49,7 @@ std::string read_error(std::string_view bytes) {
   return recording.ok() ? "" : std::string(recording.status().message());
 }
 
-bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+bool contains(const std::string& text, const std::string& part) { return text.contains(part); }
 
 TEST_CASE("recording: round-trips through the writer and the reader") {
   for (const uint64_t decisions : {0, 1, 20, 100'000}) {

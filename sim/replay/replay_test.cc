@@ -122,7 +122,7 @@ TEST_CASE("replay: an incomplete recording is replayed and then continued from i
     const Replayed again = replayed(*recording);
     CHECK(again.result.hash == run.result.hash);
     CHECK(again.verdict.is_match);
-    CHECK(again.verdict.text.find("its run was interrupted") != std::string::npos);
+    CHECK(again.verdict.text.contains("its run was interrupted"));
   }
 }
 
@@ -166,7 +166,7 @@ TEST_CASE("replay: a trace mismatch with equal decisions is reported with its ev
         "all decisions match, but the trace first differs between events 3000 and 4000");
   recording.marks.clear();
   recording.end->hash.low ^= 1;
-  CHECK(replayed(recording).verdict.text.find("the run ends differently") != std::string::npos);
+  CHECK(replayed(recording).verdict.text.contains("the run ends differently"));
 }
 
 TEST_CASE("replay: an edited recording replays deterministically") {
@@ -201,7 +201,7 @@ void check_other_streams(const Recording& recording, const Replayed& changed, co
   uint64_t compared = 0;
   for (const auto& [stream, drawn] : own->script->streams) {
     if (stream == removed.stream) continue;
-    if (std::find(kinds.begin(), kinds.end(), stream.kind) == kinds.end()) continue;
+    if (!std::ranges::contains(kinds, stream.kind)) continue;
     const auto before = recording.script->streams.find(stream);
     REQUIRE(before != recording.script->streams.end());
     for (size_t i = 0; i < drawn.size() && i < before->second.size(); ++i) {

@@ -8,7 +8,7 @@ namespace vordb::sim {
 namespace {
 
 bool is_one_of(Decision decision, std::span<const Decision> decisions) {
-  return std::find(decisions.begin(), decisions.end(), decision) != decisions.end();
+  return std::ranges::contains(decisions, decision);
 }
 
 bool is_final_idle(const Draw& drawn) {

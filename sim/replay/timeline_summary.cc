@@ -109,7 +109,7 @@ class Summarizer {
         add(event.time_us, text);
         return;
       case EventSource::Kind::kNode:
-        if (note.text.find(" changed:") == std::string::npos) add(event.time_us, text);
+        if (!note.text.contains(" changed:")) add(event.time_us, text);
         return;
       case EventSource::Kind::kRun:
         if (note.source.name == std::string_view("phase") && note.text != "load")

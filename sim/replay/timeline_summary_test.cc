@@ -49,8 +49,8 @@ TEST_CASE("timeline summary: lists calls, faults, losses, node stops and the vio
 TEST_CASE("timeline summary: omits successful calls first, then the oldest lines") {
   const TimelineSummary five = summarize_timeline(with_calls(), 5);
   CHECK(five.omitted_lines == 1);
-  CHECK(text_of(five).find("call 1") == std::string::npos);
-  CHECK(text_of(five).find("call 2") != std::string::npos);
+  CHECK(!text_of(five).contains("call 1"));
+  CHECK(text_of(five).contains("call 2"));
   const TimelineSummary two = summarize_timeline(with_calls(), 2);
   CHECK(two.omitted_lines == 4);
   CHECK(text_of(two) ==
@@ -65,10 +65,8 @@ TEST_CASE("timeline summary: messages lost on one link for one reason share a li
   timeline.events[4].lost_messages = {timeline_message(0, 1, DeliveryResult::kLost),
                                       timeline_message(1, 0, DeliveryResult::kLost)};
   const std::string text = text_of(summarize_timeline(timeline, 25));
-  CHECK(text.find("0.000010 s  n0 to n1: lost: 3 digest (caused by put of client 0)\n") !=
-        std::string::npos);
-  CHECK(text.find("0.000050 s  n1 to n0: lost: 1 digest (caused by put of client 0)\n") !=
-        std::string::npos);
+  CHECK(text.contains("0.000010 s  n0 to n1: lost: 3 digest (caused by put of client 0)\n"));
+  CHECK(text.contains("0.000050 s  n1 to n0: lost: 1 digest (caused by put of client 0)\n"));
 }
 
 TEST_CASE("timeline summary: starts at the load phase and shows only failed audit reads") {

@@ -9,6 +9,7 @@
 #include <sstream>
 #include <string>
 
+#include "absl/strings/match.h"
 #include "sim/replay/recording.h"
 #include "sim/replay/replay.h"
 #include "sim/report/hand_made_timeline_test.h"
@@ -96,7 +97,7 @@ TEST_CASE("report: state changes include the old and new values") {
     for (const TimelineNote& note : event.notes) {
       for (const StateChange& change : note.changes) {
         ++seen;
-        CHECK(note.text.find(" " + change.field) != std::string::npos);
+        CHECK(note.text.contains(" " + change.field));
         CHECK_MESSAGE(change.before != change.after, change.field);
       }
     }
@@ -135,7 +136,7 @@ TEST_CASE("report: text from a run cannot escape the script element") {
   CHECK(page["runs"][0]["recording"] == "a<b>&.rec");
   CHECK(page["runs"][0]["violations"][0][3] == "no UTF-8: \xef\xbf\xbd\xef\xbf\xbd.");
   // Placeholders inside the data are not expanded.
-  CHECK(render_page(*data).find("{{page.js}}") != std::string::npos);
+  CHECK(render_page(*data).contains("{{page.js}}"));
 }
 
 TEST_CASE("report: the first difference is found by kind, lane or digest") {
@@ -166,7 +167,7 @@ TEST_CASE("report: a timeline with no events or too many is rejected") {
   const absl::Status rejected = page_data({{timeline, "run.rec"}}).status();
   CHECK(rejected.code() == absl::StatusCode::kInvalidArgument);
   for (const char* word : {"run.rec", "20000", "--from-event", "--until", "vordb-sim shrink"})
-    CHECK_MESSAGE(rejected.message().find(word) != std::string::npos, word);
+    CHECK_MESSAGE(absl::StrContains(rejected.message(), word), word);
   timeline.events.clear();
   CHECK(page_data({{timeline, "run.rec"}}).status().code() == absl::StatusCode::kInvalidArgument);
 
@@ -199,12 +200,12 @@ TEST_CASE("report: the page is self-contained") {
   CHECK(page == render_page(data));
   CHECK(page.starts_with("<!DOCTYPE html>"));
   CHECK(page.ends_with("</html>\n"));
-  CHECK(page.find("{{") == std::string::npos);
-  CHECK(page.find(data) != std::string::npos);
+  CHECK(!page.contains("{{"));
+  CHECK(page.contains(data));
   for (const char* external : {"http://", "https://", " src=", " href=", "@import", "url("})
-    CHECK_MESSAGE(page.find(external) == std::string::npos, external);
+    CHECK_MESSAGE(!page.contains(external), external);
   for (const EmbeddedFile& file : page_files()) {
-    const bool is_included = file.name == "page.html" || page.find(file.text) != std::string::npos;
+    const bool is_included = file.name == "page.html" || page.contains(file.text);
     CHECK_MESSAGE(is_included, file.name);
     // The embedded file matches the source tree.
     std::ostringstream text;

@@ -33,8 +33,8 @@ TEST_CASE("report: the text grid replaces control characters") {
   Timeline timeline = hand_made_timeline();
   timeline.events[3].notes[0].text = "a\x1b[2Jb\nc";
   const std::string grid = render_text_grid(timeline);
-  CHECK(grid.find('\x1b') == std::string::npos);
-  CHECK(grid.find("split: a?[2Jb?c\n") != std::string::npos);
+  CHECK(!grid.contains('\x1b'));
+  CHECK(grid.contains("split: a?[2Jb?c\n"));
 }
 
 }  // namespace vordb::sim::text_grid_test

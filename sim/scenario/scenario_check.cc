@@ -219,7 +219,7 @@ absl::Status check_scenario(const Scenario& scenario) {
   if (absl::Status status = check_open_loop(scenario); !status.ok()) return status;
   if (absl::Status status = check_scripted_steps(scenario); !status.ok()) return status;
   for (const std::string& name : scenario.redis.commands) {
-    if (std::ranges::count(redis_data_commands(), name) == 0)
+    if (!std::ranges::contains(redis_data_commands(), name))
       return setting_error("/redis/commands",
                            absl::StrCat("\"", name, "\" is not a data command: use one of ",
                                         absl::StrJoin(redis_data_commands(), ", ")));

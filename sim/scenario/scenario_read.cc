@@ -280,7 +280,7 @@ absl::Status check_site_names(const Json& json) {
   for (const auto& [pointer, name] : Json(json.flatten()).get<std::map<std::string, Json>>()) {
     const bool is_link_end = pointer.starts_with("/sites/links/") && name.is_string();
     if (!is_link_end && !pointer.ends_with("/site")) continue;
-    if (std::find(names.begin(), names.end(), name) == names.end())
+    if (!std::ranges::contains(names, name))
       return absl::InvalidArgumentError(pointer + ": " + name.dump() + " is not in /sites/names");
   }
   std::set<std::set<std::string>> pairs;

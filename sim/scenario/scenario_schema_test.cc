@@ -104,7 +104,7 @@ TEST_CASE("schema: each setting is read into its own field, up to its maximum") 
   std::vector<std::pair<std::string, Scenario>> changed;
   for (const Setting& setting : settings()) {
     Json base = without_sites;
-    if (setting.pointer.find("site") != std::string::npos) base["sites"] = kSites;
+    if (setting.pointer.contains("site")) base["sites"] = kSites;
     if (setting.pointer == "/open_loop/rate") base["duration_ms"] = 12'000;
     if (setting.pointer == "/buckets/0/change_quorums") base["buckets"][0]["type"] = "orswot";
     const auto before = parsed(base, {});

@@ -9,6 +9,8 @@
 #include <fstream>
 #include <sstream>
 
+#include "absl/strings/match.h"
+
 namespace vordb::sim::scenario_test {
 namespace {
 
@@ -138,7 +140,7 @@ TEST_CASE("scenarios: an error identifies the offending setting") {
   for (const auto& [text, expected] : cases) {
     const auto scenario = parse_scenario(text);
     CHECK_FALSE(scenario.ok());
-    CHECK_MESSAGE(scenario.status().message().find(expected) != std::string::npos,
+    CHECK_MESSAGE(absl::StrContains(scenario.status().message(), expected),
                   scenario.status().message());
   }
 }

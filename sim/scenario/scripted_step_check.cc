@@ -22,7 +22,7 @@ absl::Status step_error(const std::string& setting, const std::string& reason) {
 }
 
 bool has_name(const Names& names, const std::string& name) {
-  return std::find(names.begin(), names.end(), name) != names.end();
+  return std::ranges::contains(names, name);
 }
 
 // The settings of a kind of step, apart from `at_ms` and `do`.

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -250,8 +249,7 @@ class Parser {
     }
     if (redis::find_command(name))
       fail("a Redis command needs a client; write, for example, alice@n0: ", step_.text);
-    if (absl::StrContains(name, '@'))
-      fail("a colon must follow the client; write ", name, ": COMMAND");
+    if (name.contains('@')) fail("a colon must follow the client; write ", name, ": COMMAND");
     fail_unknown("step", name, names);
   }
 
@@ -346,7 +344,7 @@ class Parser {
       return void(step_.command = {"POST", "/buckets", body.dump()});
     }
     step_.command = {take(), take()};
-    if (!step_.command[1].starts_with('/') || step_.command[1].find(' ') != std::string::npos)
+    if (!step_.command[1].starts_with('/') || step_.command[1].contains(' '))
       fail("'", step_.command[1], "' is not a path; write ", usage_);
     for (const char* change : {"join", "leave", "remove", "replace", "force"}) {
       if (step_.command[1] == absl::StrCat("/admin/", change))

@@ -44,7 +44,7 @@ std::string upper_name(const redis::Command& command) {
 bool has_exact_reply(const redis::Command& command) {
   return command.needs != redis::Needs::kPage && command.needs != redis::Needs::kSample &&
          !command.name.ends_with("ttl") && !command.name.ends_with("time") &&
-         !command.name.ends_with("float") && command.name.find("lex") == std::string_view::npos;
+         !command.name.ends_with("float") && !command.name.contains("lex");
 }
 
 // Returns the index of the first `token` outside brackets, or the size.
@@ -65,7 +65,7 @@ std::string exact_syntax(std::string_view name, std::string_view syntax) {
         "key max min BYSCORE REV [LIMIT offset count] [WITHSCORES]";
   }
   if (name == "lrem") syntax = "key index element";
-  const bool is_by_name = name.find("lex") != std::string_view::npos;
+  const bool is_by_name = name.contains("lex");
   return absl::StrReplaceAll(std::string(syntax),
                              {{"key key", "key same-key"},
                               {"LEFT | RIGHT", "side"},
@@ -119,7 +119,7 @@ const std::vector<std::string>& redis_data_commands() {
   static const std::vector<std::string> names = [] {
     std::vector<std::string> found;
     for (const redis::Command& command : redis::all_commands()) {
-      if (is_data_command(command) && std::ranges::count(kUnmodelledCommands, command.name) == 0)
+      if (is_data_command(command) && !std::ranges::contains(kUnmodelledCommands, command.name))
         found.push_back(upper_name(command));
     }
     return found;
@@ -145,7 +145,7 @@ RedisCommandGenerator::RedisCommandGenerator(const ChoiceStream& choices,
 
 std::string RedisCommandGenerator::argument(std::string_view placeholder) const {
   const auto is_one_of = [&](std::initializer_list<std::string_view> names) {
-    return std::find(names.begin(), names.end(), placeholder) != names.end();
+    return std::ranges::contains(names, placeholder);
   };
   const auto digit = int64_t(choices_.below(Decision::kElement, 6));
   const int64_t ttl_ms = digit == 0 ? 1'000'000'000 : 30 * digit * digit * digit;
@@ -314,7 +314,7 @@ RedisCommand RedisCommandGenerator::keyless_command() const {
   std::vector<const redis::Command*> candidates;
   for (const redis::Command& command : redis::all_commands()) {
     if (!is_data_command(command) && command.group != CommandGroup::kPubSub &&
-        std::ranges::count(kSpecialCommands, command.name) == 0)
+        !std::ranges::contains(kSpecialCommands, command.name))
       candidates.push_back(&command);
   }
   const redis::Command& command = *candidates[below(candidates.size())];

@@ -4,7 +4,6 @@
 #include <istream>
 #include <sstream>
 
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -196,7 +195,7 @@ bool BackupDrill::write_recent_key(const char* bucket, BucketType type, const st
                                   : native_write(bucket, type, key, {"1"}, 0);
   const auto write = [&] {
     const auto buckets = BulkClient(tool_, kDrillRetrySeconds).initial_buckets().buckets();
-    if (std::ranges::count(buckets, bucket, &pb::BucketConfig::name) == 0)
+    if (!std::ranges::contains(buckets, bucket, &pb::BucketConfig::name))
       create_bucket(bucket, type);
     return !tool_.call(request).value().value().starts_with('-');
   };
@@ -390,7 +389,7 @@ bool BackupDrill::load(bool resumes) {
     report("a load has replaced keys without confirmation");
   // A replacement does not know which requests of earlier attempts are still in flight.
   has_replaced_ |= arguments.replace;
-  if (!has_replaced_ && !is_excused_ && absl::StrContains(tool_.last_outcome(), "another client"))
+  if (!has_replaced_ && !is_excused_ && tool_.last_outcome().contains("another client"))
     report("a load without competitors failed with " + tool_.last_outcome());
   return is_loaded_;
 }

@@ -341,8 +341,8 @@ void FaultInjector::partition(const std::vector<uint32_t>& machines,
                               const std::vector<uint32_t>& others, bool is_one_way,
                               const std::string& text) {
   for (uint32_t other = 0; other < limits_.machines; ++other) {
-    if (others.empty() ? std::ranges::count(machines, other) != 0
-                       : std::ranges::count(others, other) == 0)
+    if (others.empty() ? std::ranges::contains(machines, other)
+                       : !std::ranges::contains(others, other))
       continue;
     for (const uint32_t machine : machines) {
       host_.links().cut(kScriptedCutCause, machine, other, 0);

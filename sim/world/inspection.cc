@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "proto/client.pb.h"
 #include "sim/workload/loads/subscribers.h"
@@ -158,11 +157,11 @@ void Inspection::check_plans() {
   };
   call(node, "/admin/plan", 400, R"({"change":"leave","node_id":"unknown"})");
   if (nodes_.size() == 1) return;
-  require(absl::StrContains(obstacles({{"change", "remove"}, {"node_id", name}}), name),
+  require(obstacles({{"change", "remove"}, {"node_id", name}}).contains(name),
           "plans to remove a running member");
-  require(!absl::StrContains(obstacles({{"change", "leave"}, {"node_id", name}}), "not respond"),
+  require(!obstacles({{"change", "leave"}, {"node_id", name}}).contains("not respond"),
           "plans a leave as if a member had failed");
-  require(absl::StrContains(obstacles({{"change", "force"}, {"keep", {name}}}), "majority"),
+  require(obstacles({{"change", "force"}, {"keep", {name}}}).contains("majority"),
           "plans a forced recovery without an obstacle");
 }
 
@@ -265,7 +264,7 @@ void Inspection::publish(std::vector<Listener>& listeners) {
     if (listeners[i].channels.contains(channel)) expected[i].insert(head + R"("message" )" + tail);
     for (const auto& [pattern, channels] : kInspectedPatterns) {
       if (listeners[i].patterns.contains(pattern) &&
-          absl::StrContains(channels, " " + channel + " "))
+          std::string_view(channels).contains(" " + channel + " "))
         expected[i].insert(absl::StrCat(head, R"("pmessage" )", in_quotes(pattern), " ", tail));
     }
     if (listeners[i].node == &node) local_receivers += expected[i].size();

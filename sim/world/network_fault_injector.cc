@@ -167,7 +167,7 @@ std::string NetworkFaultInjector::begin(FaultKind kind, std::vector<uint32_t> ma
 std::string NetworkFaultInjector::cut_off(FaultKind kind, const std::vector<uint32_t>& machines) {
   std::vector<uint32_t> others;
   for (uint32_t machine = 0; machine < links_.machine_count(); ++machine) {
-    if (std::ranges::count(machines, machine) == 0) others.push_back(machine);
+    if (!std::ranges::contains(machines, machine)) others.push_back(machine);
   }
   cut_between_groups({cause_of(kind), 0}, machines, others);
   return "separates" + names(machines) + " from all others";

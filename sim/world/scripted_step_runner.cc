@@ -99,7 +99,7 @@ std::string unmet_expectation(const ScriptedStep& step, const ClientReply& reply
   if (step.expect_counter && reply.counter != *step.expect_counter)
     return absl::StrCat(*step.expect_counter);
   const auto has = [&](const std::string& element) {
-    return std::find(reply.items.begin(), reply.items.end(), element) != reply.items.end();
+    return std::ranges::contains(reply.items, element);
   };
   for (const std::string& element : step.expect_contains) {
     if (!has(element)) return "a set with " + quoted_text(element);
@@ -209,7 +209,7 @@ void ScriptedStepRunner::begin(uint32_t index) {
                              step.action == StepAction::kStopAndStart;
   const std::string first = machine_name(machines[0]);
   std::erase_if(machines, [this](uint32_t machine) {
-    return std::ranges::count(host_.machines_in_service(), machine) == 0 ||
+    return !std::ranges::contains(host_.machines_in_service(), machine) ||
            !host_.is_admitted(machine);
   });
   if (machines.empty()) return postpone(index, first + " is not a member");

@@ -143,7 +143,7 @@ TEST_CASE("timeline: anomalies are found during a partition, and only then") {
   for (const char* kind :
        {"n: a repeated or skipped counter value (cut n0)", "lock: two holders of a lock (cut n0)",
         "s: a stale read", "q: a repeated or missed pop", "z: a repeated or missed pop"})
-    CHECK_MESSAGE(kinds.find(kind) != std::string::npos, kinds);
+    CHECK_MESSAGE(kinds.contains(kind), kinds);
 }
 
 TEST_CASE("timeline: each repeated counter value is counted, and a later fault is not its cause") {
@@ -194,7 +194,7 @@ TEST_CASE("timeline: a write with an unknown outcome is not repeated") {
                              request(100, "counter_increment", "n1", "c", R"("within_ms": 20000)"),
                              R"(, {"at_ms": 200, "do": "crash", "node": "n1"},
                         {"at_ms": 300, "do": "restart", "node": "n1"})"));
-  CHECK(violation.find("returned unknown (the node crashed)") != std::string::npos);
+  CHECK(violation.contains("returned unknown (the node crashed)"));
 }
 
 TEST_CASE("timeline: a request is subject to the response deadline") {

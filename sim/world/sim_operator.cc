@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "core/api/messages.h"
@@ -36,7 +35,7 @@ bool is_healthy(const SimNode& node) {
 }
 
 bool has_machine(const std::vector<uint32_t>& machines, uint32_t machine) {
-  return std::ranges::count(machines, machine) != 0;
+  return std::ranges::contains(machines, machine);
 }
 
 bool has_member_named(const Configuration& configuration, const std::string& name) {
@@ -278,8 +277,8 @@ bool SimOperator::begin_join(const std::vector<uint32_t>& candidates) {
   const std::vector<uint32_t> joined = members();
   const bool is_seed = std::ranges::any_of(machines_in_service(), [&](uint32_t other) {
     return !has_machine(joined, other) &&
-           std::ranges::count(host_.machine(other).options().seed_nodes,
-                              host_.machine(machine).options().address) != 0;
+           std::ranges::contains(host_.machine(other).options().seed_nodes,
+                                 host_.machine(machine).options().address);
   });
   const bool by_seeds =
       choice_stream(FaultKind::kJoin).chance(Decision::kJoinViaSeeds, 500'000) || is_seed;
@@ -494,7 +493,7 @@ bool SimOperator::begin_address_change(FaultKind kind) {
   std::set<std::string> free;
   for (uint32_t index = 0; index < 2 * machines_.size(); ++index) free.insert(address_of(index));
   for (uint32_t machine = 0; machine < machines_.size(); ++machine) {
-    if (std::find(moving.begin(), moving.end(), machine) == moving.end())
+    if (!std::ranges::contains(moving, machine))
       free.erase(host_.machine(machine).options().address);
   }
   const auto draw = [&] {
@@ -638,10 +637,10 @@ void SimOperator::preview_forced_recovery(const std::vector<std::string>& surviv
     if (plan.error || contact.shards()[0].configuration() != before) return;
     std::set<uint16_t> lost;
     for (const auto& row : before->buckets) {
-      for (uint16_t p = 0; p < before->ring_size; ++p) {
+      for (uint16_t p = 0; p < uint16_t(before->ring_size); ++p) {
         const PlacementId placement = {row.second.config.replication_n, p};
         const auto has_replica = [&](const Member& member) {
-          return std::ranges::count(survivors, member.node_id) != 0 &&
+          return std::ranges::contains(survivors, member.node_id) &&
                  contains(before->owners(placement, before->site_of(member.node)), member.node);
         };
         if (std::ranges::none_of(before->members, has_replica)) lost.insert(p);
@@ -650,7 +649,7 @@ void SimOperator::preview_forced_recovery(const std::vector<std::string>& surviv
     const std::string warnings = absl::StrJoin(plan.warnings, " ");
     findings_.record_check(Property::kAdminResponseValid, !lost.empty());
     for (size_t count = lost.size(); count <= before->ring_size; ++count) {
-      if (count == 0 || absl::StrContains(warnings, absl::StrCat("up to ", count, " of"))) return;
+      if (count == 0 || warnings.contains(absl::StrCat("up to ", count, " of"))) return;
     }
     findings_.record_violation(
         Property::kAdminResponseValid,

@@ -1280,7 +1280,7 @@ void World::on_user_change_response(uint32_t node, const ClusterChangeReply& rep
   for (const Member& member : machine(node).shards()[0].configuration()->members) {
     const auto index = parse_node_name(member.node_id, node_count());
     if (!index || member.status == MemberStatus::kRemoved || !machine(*index).is_up() ||
-        std::ranges::count(unconfirmed_members, member.node_id) != 0)
+        std::ranges::contains(unconfirmed_members, member.node_id))
       continue;
     const Shard& shard = machine(*index).shards()[0];
     if (shard.node() == member.node && shard.is_ready())

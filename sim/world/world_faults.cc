@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "core/cluster/config/ring.h"
 #include "core/coordinator/load/admission.h"
@@ -70,9 +69,8 @@ bool detects_damage(const Configuration& configuration, const StoredKey& key,
   const Bucket* bucket = configuration.bucket(std::string_view(key.bucket));
   if (!bucket) return false;
   const BucketConfig& config = bucket->config;
-  const bool is_covered =
-      !bucket->is_redis() ||
-      (absl::StrContains(key.key, FencedOracle::kPrefix) && has_only_record_faults(plan));
+  const bool is_covered = !bucket->is_redis() ||
+                          (key.key.contains(FencedOracle::kPrefix) && has_only_record_faults(plan));
   return config.replication_n == 3 && config.write_quorum >= 2 && config.read_quorum >= 2 &&
          is_covered && config.ttl_seconds == 0;
 }
@@ -120,8 +118,7 @@ void World::excuse_lost_writes(const std::vector<uint32_t>& machines) {
     if (!configuration) continue;
     std::vector<const SimDiskImage*> in_site, everywhere;
     for (const uint32_t other : machines_in_service()) {
-      if (std::ranges::count(machines, other) != 0 || sim_operator_->has_doomed_disk(other))
-        continue;
+      if (std::ranges::contains(machines, other) || sim_operator_->has_doomed_disk(other)) continue;
       everywhere.push_back(&node(other).disk());
       if (site_of(other) == site_of(lost)) in_site.push_back(everywhere.back());
     }

@@ -5,7 +5,6 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "core/tool/jobs.h"
 #include "sim/machine/replica_reader.h"
@@ -121,7 +120,7 @@ void World::probe_readiness(uint32_t index, bool limits_lag) {
   http_.get(machine(index), path,
             [this, index, was_stopping, was_serving = is_serving(), is_serving,
              sent_us = now_us_](const HttpResult& result) {
-              const bool is_lagging = result.body.find(R"("lagging")") != std::string::npos;
+              const bool is_lagging = result.body.contains(R"("lagging")");
               if (is_lagging) return check_lagging_node(index, sent_us);
               if ((machines_[index].ready_us != 0) != (result.status == 200) &&
                   sent_us > load_start_us_ + 250'000)
@@ -310,8 +309,7 @@ void World::request_leave_plan(uint32_t asked, uint32_t failed) {
                           node(asked).shards()[0].configuration()](const HttpResult& result) {
     if (result.status != 200 || !is_down_since(failed, sent_us) ||
         configuration != node(asked).shards()[0].configuration() ||
-        absl::StrContains(nlohmann::json::parse(result.body)["obstacles"].dump(),
-                          machine_name(failed)))
+        nlohmann::json::parse(result.body)["obstacles"].dump().contains(machine_name(failed)))
       return;
     findings_.record_violation(
         Property::kAdminResponseValid,
@@ -457,8 +455,7 @@ void World::check_site_lag(uint32_t asked, const std::string& site, uint64_t sen
 bool World::has_lasting_problem() const {
   // The user may have drained a node.
   if (!owed().has_unique_members || !unresolved_keys_.empty() || scenario_.inputs ||
-      std::ranges::count(scenario_.timeline, ScriptedStep::Action::kHttp, &ScriptedStep::action) !=
-          0)
+      std::ranges::contains(scenario_.timeline, ScriptedStep::Action::kHttp, &ScriptedStep::action))
     return true;
   const Configuration& configuration = *serving_nodes()[0]->shards()[0].configuration();
   return std::ranges::any_of(configuration.buckets, [&](const auto& row) {

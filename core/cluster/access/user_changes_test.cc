@@ -98,15 +98,15 @@ TEST_CASE("users: two secrets are valid during a rotation, and the new one after
 TEST_CASE("users: rotation, revocation and deletion still work at the size limit") {
   Users users;
   std::vector<std::string> grants;
+  grants.reserve(kMaxGrants);
   for (size_t i = 0; i < kMaxGrants; ++i)
     grants.push_back("read:" + std::string(60, 'x') + std::to_string(i));
   const auto next_name = [&] { return "u" + std::to_string(users.current.users.size()); };
   while (users.try_change(Kind::kCreate, next_name(), grants) == "ok")
     REQUIRE(users.current.epoch < 100);
   while (users.try_change(Kind::kCreate, next_name()) == "ok") REQUIRE(users.current.epoch < 100);
-  CHECK(users.try_change(Kind::kGrant, "u0", {"monitor"}).find("32 grants") != std::string::npos);
-  CHECK(users.try_change(Kind::kGrant, users.current.users.back().name, grants).find("64 KiB") !=
-        std::string::npos);
+  CHECK(users.try_change(Kind::kGrant, "u0", {"monitor"}).contains("32 grants"));
+  CHECK(users.try_change(Kind::kGrant, users.current.users.back().name, grants).contains("64 KiB"));
   for (const User& user : std::vector(users.current.users))
     CHECK(users.try_change(Kind::kRotate, user.name) == "ok");
   pb::Configuration only_users;

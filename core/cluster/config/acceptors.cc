@@ -22,7 +22,7 @@ bool has_acceptor_majority(const Configuration& configuration,
                            const std::vector<NodeNumber>& nodes) {
   const std::vector<NodeNumber> voters = acceptors(configuration);
   const auto present = std::count_if(voters.begin(), voters.end(), [&](NodeNumber voter) {
-    return std::find(nodes.begin(), nodes.end(), voter) != nodes.end();
+    return std::ranges::contains(nodes, voter);
   });
   return is_majority(size_t(present), voters.size());
 }

@@ -261,8 +261,7 @@ LocalSite LocalSite::of(const Configuration& configuration, NodeNumber node) {
 }
 
 bool Configuration::has_applied(uint64_t operation) const {
-  return std::find(recent_operations.begin(), recent_operations.end(), operation) !=
-         recent_operations.end();
+  return std::ranges::contains(recent_operations, operation);
 }
 
 uint64_t Configuration::cluster_hash() const {

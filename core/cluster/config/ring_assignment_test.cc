@@ -25,7 +25,7 @@ size_t moved(const OwnerLists& before, const OwnerLists& after) {
   size_t count = 0;
   for (size_t p = 0; p < before.size(); ++p) {
     for (const NodeNumber node : after[p]) {
-      count += std::find(before[p].begin(), before[p].end(), node) == before[p].end();
+      count += !std::ranges::contains(before[p], node);
     }
   }
   return count;

@@ -47,7 +47,7 @@ bool reaches_majority(const Context& ctx, bool counts_clones = false) {
 // could otherwise go on acknowledging writes that never merge (F4).
 bool notify_former_member(const pb::PeerMessage& message, Context& ctx) {
   const std::vector<uint64_t>& former = ctx.config().former_clusters;
-  if (std::find(former.begin(), former.end(), message.cluster()) == former.end()) return false;
+  if (!std::ranges::contains(former, message.cluster())) return false;
   const pb::ClusterMessage& received = message.cluster_message();
   if (!received.has_handshake()) return true;  // these are sent to all unresponsive members
   // A survivor may have yet to install the result, unless it runs from an earlier backup. An

@@ -42,7 +42,7 @@ JoinAttempt JoinAttempt::for_rejoin(const NodeOptions& options, std::vector<std:
   // The members may have moved meanwhile. A seed of another cluster rejects the request.
   std::vector<std::string> seeds = for_first_start(options, nonce).seeds_;
   for (std::string& seed : seeds) {
-    if (std::ranges::count(members, seed) == 0) members.push_back(std::move(seed));
+    if (!std::ranges::contains(members, seed)) members.push_back(std::move(seed));
   }
   JoinAttempt attempt(options, std::move(members), nonce);
   attempt.is_rejoin_ = true;

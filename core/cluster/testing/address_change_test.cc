@@ -161,7 +161,7 @@ TEST_CASE("membership: messages for a previous member at this address are ignore
   const auto second = [&] { return harness->nodes[1]->number; };
   const auto is_missing = [&] {
     const std::vector<NodeNumber>& suspected = harness->nodes[0]->suspected_nodes;
-    return std::find(suspected.begin(), suspected.end(), second()) != suspected.end();
+    return std::ranges::contains(suspected, second());
   };
   REQUIRE(harness->run_until(3'000, is_missing));
   const Addressing to_another{.to = harness->nodes[2]->number,

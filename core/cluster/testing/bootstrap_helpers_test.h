@@ -16,7 +16,7 @@ namespace vordb::cluster::harness {
 
 inline bool has_logged(const MembershipHarness& harness, size_t index, const std::string& text) {
   for (const std::string& warning : harness.nodes[index]->warnings) {
-    if (warning.find(text) != std::string::npos) return true;
+    if (warning.contains(text)) return true;
   }
   return false;
 }

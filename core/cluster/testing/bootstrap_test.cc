@@ -115,19 +115,19 @@ TEST_CASE("bootstrap: the leader discards the binding of a lost disk") {
 TEST_CASE("bootstrap: the list must have one to 16 distinct members, including this node") {
   CHECK(error_of({"n1=h1:1", "n2=h2:1"}) == "");
   CHECK(error_of({"n1=[::1]:1"}) == "");
-  CHECK(error_of({"n2=h2:1"}).find("must include this node, n1") != std::string::npos);
-  CHECK(error_of({"n1=h1:1", "n1=h2:1"}).find("must be unique") != std::string::npos);
-  CHECK(error_of({"n1=h1:1", "n2=h1:1"}).find("must be unique") != std::string::npos);
-  CHECK(error_of({"n1=h1:1"}, {"h2:1"}).find("seed_nodes") != std::string::npos);
+  CHECK(error_of({"n2=h2:1"}).contains("must include this node, n1"));
+  CHECK(error_of({"n1=h1:1", "n1=h2:1"}).contains("must be unique"));
+  CHECK(error_of({"n1=h1:1", "n2=h1:1"}).contains("must be unique"));
+  CHECK(error_of({"n1=h1:1"}, {"h2:1"}).contains("seed_nodes"));
   for (const char* text : {"n1", "n1=", "n1=h1", "=h1:1", "n1=h1:0", "n1=0.0.0.0:1", "n 1=h1:1"}) {
     CAPTURE(text);
-    CHECK(error_of({text}).find("node_id=host:port") != std::string::npos);
+    CHECK(error_of({text}).contains("node_id=host:port"));
   }
   std::vector<std::string> many;
   for (int i = 1; i <= 17; ++i) {
     many.push_back("n" + std::to_string(i) + "=h" + std::to_string(i) + ":1");
   }
-  CHECK(error_of(many).find("at most 16") != std::string::npos);
+  CHECK(error_of(many).contains("at most 16"));
 }
 
 TEST_CASE("bootstrap: one to nine nodes form a single cluster without a join") {

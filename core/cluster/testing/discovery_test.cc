@@ -63,7 +63,7 @@ TEST_CASE("discovery: nodes log why their seeds cannot bootstrap a cluster") {
     return harness.nodes[0]->warnings[0];
   };
   const auto check_contains = [](const std::string& text, const std::string& fragment) {
-    CHECK_MESSAGE(text.find(fragment) != std::string::npos, text);
+    CHECK_MESSAGE(text.contains(fragment), text);
   };
   check_contains(
       warning_after([](MembershipHarness& harness) {

@@ -30,9 +30,8 @@ size_t start_clone(MembershipHarness& harness, const harness::DiskImage& disk) {
 
 bool has_warning(const MembershipHarness& harness, size_t node, const std::string& text) {
   const auto& warnings = harness.nodes[node]->warnings;
-  return std::any_of(warnings.begin(), warnings.end(), [&](const std::string& warning) {
-    return warning.find(text) != std::string::npos;
-  });
+  return std::any_of(warnings.begin(), warnings.end(),
+                     [&](const std::string& warning) { return warning.contains(text); });
 }
 
 void check_original_serves(const MembershipHarness& harness) {

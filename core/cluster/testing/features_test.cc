@@ -46,7 +46,7 @@ void restart(MembershipHarness& harness, size_t index, const Features& features)
 
 bool warned(const MembershipHarness& harness, size_t index, const std::string& fragment) {
   for (const std::string& text : harness.nodes[index]->warnings) {
-    if (text.find(fragment) != std::string::npos) return true;
+    if (text.contains(fragment)) return true;
   }
   return false;
 }

@@ -383,12 +383,12 @@ class MembershipHarness {
       for (uint8_t n = 1; n <= kMaxReplication; ++n) {
         const PlacementId id{n, uint16_t(p)};
         const auto next = node.configuration->next_owners(id, 0);
-        const bool is_next = std::find(next.begin(), next.end(), node.number) != next.end();
+        const bool is_next = std::ranges::contains(next, node.number);
         if (is_next && node.can_catch_up)
           report.caught_up_vnodes.push_back({id, partition.sites[0].move_epoch});
       }
       const auto& draining = partition.draining_owners;
-      if (std::find(draining.begin(), draining.end(), node.number) != draining.end()) {
+      if (std::ranges::contains(draining, node.number)) {
         report.drained_partitions.push_back(uint16_t(p));
       }
     }

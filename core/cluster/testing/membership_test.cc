@@ -146,6 +146,7 @@ TEST_CASE("membership: only the node whose clock is far ahead reports a clock er
   grow_to(harness, 3);
   const auto ahead = [&] {
     std::vector<bool> all;
+    all.reserve(harness.nodes.size());
     for (const auto& node : harness.nodes) all.push_back(node->clock_ahead);
     return all;
   };
@@ -157,7 +158,7 @@ TEST_CASE("membership: only the node whose clock is far ahead reports a clock er
   harness.nodes[1]->wall_ahead_ms = limit_ms + 1000;
   run_for(3'000);
   CHECK(ahead() == std::vector<bool>{false, true, false});
-  CHECK(harness.nodes[1]->warnings.back().find("max_clock_drift_ms") != std::string::npos);
+  CHECK(harness.nodes[1]->warnings.back().contains("max_clock_drift_ms"));
   // If one clock differs from two others, the majority is right.
   harness.nodes[2]->wall_ahead_ms = limit_ms + 1000;
   run_for(3'000);
@@ -270,6 +271,7 @@ TEST_CASE("membership: exactly one of several identical bucket changes succeeds"
     for (const bool create : {true, false}) {
       CAPTURE(create);
       std::vector<uint64_t> requests;
+      requests.reserve(3);
       for (size_t i = 0; i < 3; ++i) {
         requests.push_back(create ? harness.create_bucket(i, "same")
                                   : harness.drop_bucket(i, "same"));

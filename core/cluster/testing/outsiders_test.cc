@@ -75,7 +75,7 @@ TEST_CASE("outsiders: a first node with an empty disk and another name is displa
   harness.run_ms(5'000);
   REQUIRE_FALSE(serves_requests(harness, 0));
   const std::string reason = harness.nodes[0]->membership->displacement_reason();
-  CHECK(reason.find("its member " + former_name) != std::string::npos);
+  CHECK(reason.contains("its member " + former_name));
 
   for (const size_t node : {1, 2}) harness.crash(node);
   restart(harness, 0);

@@ -243,7 +243,7 @@ TEST_CASE("membership: two members that swap addresses keep their data") {
     CHECK(harness.nodes[node]->number == node + 1);
     CHECK_FALSE(harness.nodes[node]->is_paused);
     for (const std::string& warning : harness.nodes[node]->warnings)
-      CHECK(warning.find("stale") == std::string::npos);
+      CHECK(!warning.contains("stale"));
   }
 }
 

@@ -18,7 +18,7 @@ std::string sha256(std::string_view bytes) {
 
 bool is_blank_secret_hash(std::string_view hash) {
   static const std::array<std::string, 3> blank = {sha256(""), sha256("\n"), sha256("\r\n")};
-  return std::find(blank.begin(), blank.end(), hash) != blank.end();
+  return std::ranges::contains(blank, hash);
 }
 
 bool equal_in_constant_time(std::string_view a, std::string_view b) {

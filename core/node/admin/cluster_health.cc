@@ -124,7 +124,7 @@ class HealthEvaluator {
           found == input_.members.end() ? MemberObservation{} : found->second;
       // A member that responds to the health check may still be unable to serve this node.
       if (is_serving(seen) &&
-          std::ranges::count(input_.local.unreachable_members(), member.node_id) == 0)
+          !std::ranges::contains(input_.local.unreachable_members(), member.node_id))
         available_.insert(member.node);
       if (is_available(member.node) && !(seen.report && is_disk_full(*seen.report)))
         writable_.insert(member.node);
@@ -275,7 +275,7 @@ class HealthEvaluator {
     std::vector<std::string> names;
     for (const MemberHealth& other : health_.members) {
       if (is_serving(other.observation) &&
-          std::ranges::count(report.unreachable_members(), other.member.node_id) > 0)
+          std::ranges::contains(report.unreachable_members(), other.member.node_id))
         names.push_back(other.member.node_id);
     }
     if (names.empty() || !report.is_serving()) return;

@@ -45,7 +45,7 @@ struct Fixture {
               problem.check + (problem.node_id.empty() ? "" : " ") + problem.node_id +
               (problem.blocks_restart ? "!" : "");
     }
-    CHECK(health().is_safe_to_restart == (text.find('!') == std::string::npos));
+    CHECK(health().is_safe_to_restart == (!text.contains('!')));
     return text;
   }
 

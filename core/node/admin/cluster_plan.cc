@@ -130,7 +130,7 @@ std::vector<std::string> describe_obstacles(const Configuration& configuration,
   std::vector<std::string> missing, obstacles;
   for (const Member& other : configuration.members) {
     if (other.status == MemberStatus::kRemoved) continue;
-    if (std::ranges::count(unresponsive_members, other.node) == 0) {
+    if (!std::ranges::contains(unresponsive_members, other.node)) {
       live.push_back(other.node);
     } else {
       missing.push_back(other.node_id);
@@ -160,7 +160,7 @@ std::vector<std::string> describe_obstacles(const Configuration& configuration,
 // Returns the number of nodes that become owners through this move.
 uint32_t count_new_owners(const cluster::PlannedMove& move) {
   return uint32_t(std::count_if(move.to.begin(), move.to.end(), [&](NodeNumber node) {
-    return std::find(move.from.begin(), move.from.end(), node) == move.from.end();
+    return !std::ranges::contains(move.from, node);
   }));
 }
 

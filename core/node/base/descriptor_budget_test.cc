@@ -64,9 +64,9 @@ TEST_CASE("descriptors: the error for a low limit states the required limit") {
   const absl::StatusOr<DescriptorBudget> shares = allocate_descriptors(make_request(64));
   REQUIRE_FALSE(shares.ok());
   const std::string message(shares.status().message());
-  CHECK(message.find("the open file limit is 64") != std::string::npos);
-  CHECK(message.find("at least 212") != std::string::npos);
-  CHECK(message.find("6661 for all") != std::string::npos);
+  CHECK(message.contains("the open file limit is 64"));
+  CHECK(message.contains("at least 212"));
+  CHECK(message.contains("6661 for all"));
 }
 
 }  // namespace

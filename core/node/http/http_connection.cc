@@ -275,6 +275,7 @@ bool HttpConnection::complete(uint32_t number, ClientReply&& reply) {
                     echo.bucket, echo.key});
   }
   last_active_us_ = steady_us();
+  // NOLINTNEXTLINE(performance-move-const-arg): a false positive; the reply is moved
   respond(number, is_closed_ ? HttpResponse{} : to_http(pending.echo, std::move(reply)));
   after_complete();
   return true;
@@ -376,7 +377,7 @@ template <typename T>
 std::function<void(T)> HttpConnection::response_callback(
     std::function<HttpResponse(const T&)> make_response) {
   return [weak = weak_from_this(), shared = shared_,
-          make_response = std::move(make_response)](T result) {
+          make_response = std::move(make_response)](const T& result) {
     shared->loop.dispatch([weak, response = make_response(result)] {
       if (const auto self = weak.lock())
         static_cast<HttpConnection&>(*self).on_admin_response(response);

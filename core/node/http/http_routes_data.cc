@@ -265,7 +265,7 @@ std::string check_parameters(const HttpTarget& target,
                              const std::vector<std::string_view>& accepted) {
   for (const auto& [name, value] : target.parameters) {
     if (name == "_") continue;
-    if (std::find(accepted.begin(), accepted.end(), name) == accepted.end())
+    if (!std::ranges::contains(accepted, name))
       return unsupported_name_error("query parameter", name, accepted);
     if (target.parameter(name) != &value) return repeated_name_error("query parameter", name);
   }

@@ -128,7 +128,7 @@ TEST_CASE("http routes: malformed data requests are rejected") {
 
 TEST_CASE("http routes: an error names the path, the value or the position that is wrong") {
   const auto names = [](const HttpRoute& routed, const char* text) {
-    return routed.response->body.find(text) != std::string::npos;
+    return routed.response->body.contains(text);
   };
   CHECK(names(route_request("GET", "/sets/fruit"), "/sets/fruit"));
   CHECK(names(route_request("GET", "/%ff"), "xff"));
@@ -143,8 +143,7 @@ TEST_CASE("http routes: an overlong bucket name is reported as not found") {
   CHECK(immediate_status("GET", "/buckets/" + name) == 404);
   CHECK(immediate_status("GET", "/bucket/" + name + "/k") == 404);
   CHECK(immediate_status("PUT", "/bucket/" + name + "/k", R"({"value":"v"})") == 400);
-  CHECK(route_request("GET", "/buckets/" + name).response->body.find("\"bucket_not_found\"") !=
-        std::string::npos);
+  CHECK(route_request("GET", "/buckets/" + name).response->body.contains("\"bucket_not_found\""));
 }
 
 TEST_CASE("http routes: creating buckets") {
@@ -194,7 +193,7 @@ TEST_CASE("http routes: unknown routes and wrong methods") {
     CAPTURE(target);
     CHECK(immediate_status("GET", target) == 404);
   }
-  CHECK(route_request("GET", "/nothing").response->body.find("\"not_found\"") != std::string::npos);
+  CHECK(route_request("GET", "/nothing").response->body.contains("\"not_found\""));
   CHECK(immediate_status("POST", "/kv/k") == 405);
   CHECK(immediate_status("PUT", "/set/k") == 405);
   CHECK(immediate_status("GET", "/set/k/add") == 405);
@@ -320,7 +319,7 @@ TEST_CASE("http routes: fields and parameters that would be ignored are rejected
         route_request(row.method, row.target, row.body).response.value_or(HttpResponse{});
     CAPTURE(row.target);
     CHECK(response.status == 400);
-    CHECK(response.body.find("'" + row.name + "'") != std::string::npos);
+    CHECK(response.body.contains("'" + row.name + "'"));
   }
   CHECK(immediate_status("GET", "/readyz?verbose") == 0);
 }
@@ -358,7 +357,7 @@ TEST_CASE("http routes: a mutation that ignores Idempotency-Key rejects it") {
     const HttpResponse response =
         route_request(row.method, row.target, row.body, "tok").response.value_or(HttpResponse{});
     CHECK(response.status == 400);
-    CHECK(response.body.find("Idempotency-Key") != std::string::npos);
+    CHECK(response.body.contains("Idempotency-Key"));
   }
   CHECK(data(route_request("DELETE", "/bucket/b/k", "", "tok")).request_token == "tok");
   CHECK(route_request("GET", "/buckets/b", "", "tok").data);

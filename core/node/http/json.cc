@@ -105,7 +105,7 @@ struct FieldReader {
 
   bool begin_field(const std::string& name) {
     current = nullptr;
-    if (std::find(out->names_.begin(), out->names_.end(), name) == out->names_.end()) {
+    if (!std::ranges::contains(out->names_, name)) {
       if (!out->first_unknown_field_) out->first_unknown_field_ = name;
       return true;
     }

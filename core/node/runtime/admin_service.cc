@@ -42,15 +42,11 @@ std::vector<std::string> names_of(const Configuration& configuration,
   return names;
 }
 
-bool contains_node(const std::vector<NodeNumber>& nodes, NodeNumber node) {
-  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
-}
-
 uint32_t partitions_of(const Configuration& configuration, NodeNumber node) {
   return uint32_t(std::count_if(
       configuration.partitions.begin(), configuration.partitions.end(),
       [node, site = configuration.site_of(node)](const Partition& partition) {
-        return site < partition.sites.size() && contains_node(partition.sites[site].owners, node);
+        return site < partition.sites.size() && contains(partition.sites[site].owners, node);
       }));
 }
 
@@ -100,12 +96,12 @@ std::vector<const Member*> AdminService::other_members(const Configuration& conf
 
 bool AdminService::is_connected(const Member& member, const ShardStats& first_shard) const {
   return peers_.is_connected(member.address) &&
-         !contains_node(first_shard.unresponsive_members, member.node);
+         !contains(first_shard.unresponsive_members, member.node);
 }
 
 bool AdminService::is_reachable(const Member& member, const ShardStats& first_shard) const {
   return peers_.is_connected(member.address) &&
-         !contains_node(first_shard.suspected_members, member.node);
+         !contains(first_shard.suspected_members, member.node);
 }
 
 NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
@@ -418,7 +414,7 @@ void AdminService::members(AdminCallback<MembersInfo> done) {
       info.zone = member.zone;
       info.status = to_string(member.status);
       info.node = member.node;
-      info.is_voter = contains_node(voters, member.node);
+      info.is_voter = contains(voters, member.node);
       info.incarnation = member.admission_epoch;
       info.partitions_owned = partitions_of(configuration, member.node);
       const bool is_self = member.node_id == options_.node_id;
@@ -460,8 +456,7 @@ HandoffInfo AdminService::build_handoff_info(const Configuration& configuration)
   for (size_t p = 0; p < configuration.partitions.size(); ++p) {
     const Partition& partition = configuration.partitions[p];
     info.draining_partitions += partition.draining_owners.empty() ? 0 : 1;
-    info.local_draining_partitions +=
-        own && contains_node(partition.draining_owners, own->node) ? 1 : 0;
+    info.local_draining_partitions += own && contains(partition.draining_owners, own->node) ? 1 : 0;
     for (const SitePartition& site : partition.sites) {
       if (site.move_epoch == 0) continue;
       info.moves.push_back({uint32_t(p), site.move_epoch, names_of(configuration, site.owners),

@@ -26,7 +26,7 @@ ClientError handover_error(std::string message) {
 
 template <typename Function>
 auto Shutdown::in_this_step(Function task) {
-  return [this, step = step_, task](auto... results) {
+  return [this, step = step_, task](const auto&... results) {
     loop_.post([this, step, task, results...] {
       if (step == step_) task(results...);
     });

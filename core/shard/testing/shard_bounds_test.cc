@@ -110,7 +110,7 @@ TEST_CASE("shard: a deletion that fails midway has an unknown outcome") {
   const ClientId large = harness.submit(deletion("large"));
   harness.flush();
   for (auto& [name, value] : harness.disk().records()) {
-    if (name.second.find("element 999") != std::string::npos) value = "corrupt";
+    if (name.second.contains("element 999")) value = "corrupt";
   }
   harness.run_until_idle();
   REQUIRE(harness.has_reply(large));

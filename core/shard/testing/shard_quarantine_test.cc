@@ -151,7 +151,7 @@ TEST_CASE("quarantine: a member that served alone with a wrong clock expires no 
     cluster.start(kC, corrected ? 0 : kDayMs);
     cluster.run(5);
     CHECK(is_rejected(cluster.access(kC, Operation::kPut, "new", 1), ErrorCode::kNotReady));
-    CHECK(cluster.logged[kC].find("--fresh-start") != std::string::npos);
+    CHECK(cluster.logged[kC].contains("--fresh-start"));
     CHECK(cluster.shard(kA).stats(0).suspected_members == std::vector{cluster.shard(kC).node()});
     cluster.check_intact(kB);
 
@@ -199,7 +199,7 @@ TEST_CASE("quarantine: a member whose clock is correct or behind serves alone an
     cluster.start(kA);
     cluster.start(kB);
     cluster.run(5);
-    CHECK(cluster.logged[kC].find("quarantined") == std::string::npos);
+    CHECK(!cluster.logged[kC].contains("quarantined"));
     CHECK(cluster.put(kC, "new", 3));
     cluster.check_intact(kA);
   }

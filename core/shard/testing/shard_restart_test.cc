@@ -43,7 +43,7 @@ ClientRequest increment_request(const std::string& token, uint64_t amount = 1) {
 uint64_t highest_stored_dot(ShardHarness& harness) {
   uint64_t highest = 0;
   const auto configuration = harness.shard().configuration();
-  for (uint16_t partition = 0; partition < configuration->ring_size; ++partition) {
+  for (uint16_t partition = 0; partition < uint16_t(configuration->ring_size); ++partition) {
     const PlacementId id{NodeOptions().replication_n, partition};
     vnode::StoredVnode stored;
     const auto records = harness.disk().read_at_start(vnode::stored_vnode_request(id)).records;
@@ -367,8 +367,7 @@ TEST_CASE("corruption: a value from beyond the stored HLC bound can be overwritt
   int changed = 0;
   for (auto& [key, value] : harness.disk().records()) {
     crdt::Entry entry;
-    if (value.find("old") == std::string::npos || !decode_entry(key.second, value, &entry).ok())
-      continue;
+    if (!value.contains("old") || !decode_entry(key.second, value, &entry).ok()) continue;
     entry.live[0].payload.hlc = Hlc::from_ms(entry.live[0].payload.hlc.ms() + 3'600'000);
     value = encode_entry(key.second, entry);
     ++changed;

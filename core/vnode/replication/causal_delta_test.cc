@@ -116,6 +116,7 @@ struct Fixture : vordb::vnode::VnodeRecords {
 
 std::vector<uint64_t> counters_of(const CausalDelta::Key& key) {
   std::vector<uint64_t> counters;
+  counters.reserve(key.dots.size());
   for (const auto& logged : key.dots) counters.push_back(logged.dot.counter);
   std::sort(counters.begin(), counters.end());
   return counters;
@@ -123,6 +124,7 @@ std::vector<uint64_t> counters_of(const CausalDelta::Key& key) {
 
 std::vector<std::string> subkeys_of(const CausalDelta::Key& key) {
   std::vector<std::string> subkeys;
+  subkeys.reserve(key.entries.size());
   for (const auto& entry : key.entries) subkeys.push_back(entry.subkey);
   return subkeys;
 }

@@ -131,6 +131,7 @@ void DeltaSender::send_group(const CommitGroup& group) {
   sort_by(deltas, key_of);
   // All changes of one entry hold its value as of the end of the batch.
   std::vector<const Change*> changes;
+  changes.reserve(group.changes.size());
   for (const Change& change : group.changes) changes.push_back(&change);
   sort_by(changes, entry_id_of);
 

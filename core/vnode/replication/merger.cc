@@ -111,6 +111,7 @@ TaskStatus Merger::merge(KeyTask& task, TaskInput input) {
   KeyLoader loader(*this);
   if (!input.read_result) {
     std::vector<std::string> subkeys;
+    subkeys.reserve(merge.entries.size());
     for (const KeyEntry& remote : merge.entries) subkeys.push_back(remote.subkey);
     loader.plan(task, type.plan_replace(std::move(subkeys)));
   }

@@ -141,8 +141,7 @@ std::vector<Difference> RangeComparison::end_round(std::span<const RangeCopy> co
     const std::vector<uint64_t> before = std::exchange(suspect.contents, contents_of(name, copies));
     for (size_t owner = 0; owner < before.size(); ++owner)
       suspect.has_changed[owner] |= before[owner] != suspect.contents[owner];
-    if (are_all_equal(suspect.contents) ||
-        std::count(suspect.has_changed.begin(), suspect.has_changed.end(), 0) == 0) {
+    if (are_all_equal(suspect.contents) || !std::ranges::contains(suspect.has_changed, 0)) {
       watched.erase(name);
       suspects_.erase(current);
     } else if (watched.insert(name).second || before != suspect.contents) {

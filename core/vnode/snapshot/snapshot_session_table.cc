@@ -10,6 +10,7 @@ namespace vordb::vnode {
 
 std::vector<NodeNumber> SnapshotSessionTable::receivers() const {
   std::vector<NodeNumber> all;
+  all.reserve(sessions_.size());
   for (const auto& [receiver, session] : sessions_) all.push_back(receiver);
   return all;
 }

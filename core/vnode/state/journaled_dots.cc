@@ -11,8 +11,7 @@ void JournaledDots::add(Record&& record) {
   VORDB_ASSERT(is_enabled(), "a vnode that has spilled must write rows (D20)");
   are_rows_complete_ = false;
   if (stale_clock_rows_.empty()) stale_since_segment_ = record.segment;
-  if (std::find(stale_clock_rows_.begin(), stale_clock_rows_.end(), record.dot.replica) ==
-      stale_clock_rows_.end())
+  if (!std::ranges::contains(stale_clock_rows_, record.dot.replica))
     stale_clock_rows_.push_back(record.dot.replica);
   records_.push_back(std::move(record));
 }

@@ -51,6 +51,7 @@ class MemoryDisk : public Disk {
   DiskEvent make_durable();
   std::vector<ReadRequest> pending_reads() const {
     std::vector<ReadRequest> requests;
+    requests.reserve(pending_reads_.size());
     for (const PendingRead& read : pending_reads_) requests.push_back(read.request);
     return requests;
   }

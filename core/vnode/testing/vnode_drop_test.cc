@@ -39,8 +39,7 @@ TEST_CASE("C23: a corrupt vnode receives no snapshot during or after dropping it
     harness.put(3, "own", "v");
     harness.run_until_idle(3);
     for (auto& [key, value] : harness.disk(3).records()) {
-      if (!value.empty() && key.second.find("own") != std::string::npos)
-        value.back() = char(value.back() ^ 1);
+      if (!value.empty() && key.second.contains("own")) value.back() = char(value.back() ^ 1);
     }
     CHECK(harness.value(3, "own") == std::nullopt);
     REQUIRE(harness.vnode(3).is_corrupt());

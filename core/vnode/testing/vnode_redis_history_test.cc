@@ -162,8 +162,7 @@ class RedisHistory {
         "SET k 1 KEEPTTL", "EXPIRE k 2",  "SET k 1 EX 2"};
     // The last two commands have short TTLs.
     std::string command = kCommands[below(std::size(kCommands) - (expires_ ? 0 : 2))];
-    if (command.find("INCRBY") != std::string::npos)
-      command += " " + std::to_string(uint64_t{1} << next_bit_++);
+    if (command.contains("INCRBY")) command += " " + std::to_string(uint64_t{1} << next_bit_++);
     return command;
   }
 
@@ -179,7 +178,7 @@ class RedisHistory {
     harness().run_until_idle(node);
     write.dot = {owner.self(), owner.durable_clock().highest_of(owner.self())};
     if (write.dot.counter == write.seen.highest_of(owner.self())) return;  // no effect
-    if (write.command.find("INCRBY") != std::string::npos) increments_[next_bit_ - 1] = write.dot;
+    if (write.command.contains("INCRBY")) increments_[next_bit_ - 1] = write.dot;
     const std::set<Effect> after = visible(node);
     for (const Effect& effect : after) {
       if (effect.second == write.dot) write.added.insert(effect);

@@ -1,5 +1,4 @@
 // The replies and the cost of Redis scripts and transactions on an owner of the key "k".
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "core/vnode/testing/redis_owners_test.h"
@@ -26,13 +25,11 @@ struct Owners : RedisOwners {
 
 TEST_CASE_FIXTURE(Owners, "redis programs: the names that a script passes are charged first") {
   run(1, "HSET k f 1");
-  CHECK(
-      absl::StrContains(reply(eval("local s, t = ('x'):rep(1e6), {} for i = 1, 20 do t[i] = s end "
-                                   "return redis.call('hmget', 'k', unpack(t))")),
-                        "bytes in a command"));
-  CHECK(absl::StrContains(
-      reply(eval("local s = ('x'):rep(9e5) for i = 1, 20 do redis.call('hget', 'k', i .. s) end")),
-      "memory"));
+  CHECK(reply(eval("local s, t = ('x'):rep(1e6), {} for i = 1, 20 do t[i] = s end "
+                   "return redis.call('hmget', 'k', unpack(t))"))
+            .contains("bytes in a command"));
+  CHECK(reply(eval("local s = ('x'):rep(9e5) for i = 1, 20 do redis.call('hget', 'k', i .. s) end"))
+            .contains("memory"));
 }
 
 TEST_CASE_FIXTURE(Owners, "redis programs: the scans of a transaction share one limit") {
@@ -40,7 +37,7 @@ TEST_CASE_FIXTURE(Owners, "redis programs: the scans of a transaction share one 
   std::string scans = "SSCAN k 0 MATCH b";
   CHECK(reply(scans) == "*2\r\n$1\r\n0\r\n*0\r\n");
   for (int i = 0; i < 10; ++i) scans += ";SSCAN k 0 MATCH b";
-  CHECK(absl::StrContains(reply(scans), "too much data"));
+  CHECK(reply(scans).contains("too much data"));
 }
 
 TEST_CASE_FIXTURE(Owners, "redis programs: the CPU time of short scripts adds up within a turn") {
@@ -75,7 +72,7 @@ TEST_CASE_FIXTURE(Owners, "redis programs: only a cheap script moves on from a f
   harness.disk(1).space = FreeSpace::kLow;
   reply(eval("redis.call('set', 'k', 1)"));
   CHECK(harness.last_mutation_reply.error->problem == ReplicaProblem::kFailed);
-  CHECK(absl::StrContains(reply(eval("for i = 1, 1e6 do end redis.call('set', 'k', 1)")), "disk"));
+  CHECK(reply(eval("for i = 1, 1e6 do end redis.call('set', 'k', 1)")).contains("disk"));
   CHECK(harness.last_mutation_reply.error->code == ErrorCode::kBadRequest);
 }
 

@@ -50,8 +50,8 @@ TEST_CASE("debug: steps forward and backward and shows events and state") {
       "goto 2000\nback 10\nnext 10\nshow\nwhy\ndiff\nstate 0 membership\npending 3\nrun\nquit\n");
   CHECK(result.exit_status == 0);
   CHECK(result.out.find("three-node-crashes: ") == 0);
-  CHECK(result.out.find("phase ") != std::string::npos);
-  CHECK(result.out.find("n0 membership node") != std::string::npos);
+  CHECK(result.out.contains("phase "));
+  CHECK(result.out.contains("n0 membership node"));
   CHECK(result.out.ends_with("the run has ended\n"));
 }
 
@@ -100,7 +100,7 @@ TEST_CASE("debug: a branch with a dropped message can be saved and replayed") {
 TEST_CASE("debug: rejects a file that is not a recording") {
   const ProgramResult result = run_command(kSim + " debug " + VORDB_SOURCE_DIR + "/README.md");
   CHECK(result.exit_status == 2);
-  CHECK(result.err.find("README.md") != std::string::npos);
+  CHECK(result.err.contains("README.md"));
 }
 
 }  // namespace

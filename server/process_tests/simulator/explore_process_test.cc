@@ -17,7 +17,7 @@ ProgramResult run_sim(const std::string& arguments) {
 ProgramResult explore(const std::string& arguments) { return run_sim("explore " + arguments); }
 
 bool printed(const ProgramResult& result, const std::string& text) {
-  return result.out.find(text) != std::string::npos || result.err.find(text) != std::string::npos;
+  return result.out.contains(text) || result.err.contains(text);
 }
 
 void check_complete(const std::string& name) {
@@ -87,7 +87,7 @@ TEST_CASE("explore: a saved counterexample can be replayed, reported and exporte
   CHECK(printed(run_sim("report --text " + recording),
                 "violated quorum_read_your_writes at event 3"));
   CHECK(run_sim("report " + recording + " -o '" + page + "'").exit_status == 0);
-  CHECK(read_file(page).find("read via n2 returns 'a'") != std::string::npos);
+  CHECK(read_file(page).contains("read via n2 returns 'a'"));
   CHECK(run_sim("export --as perfetto -o '" + page + "' " + recording).exit_status == 0);
   const ProgramResult blamed = run_sim("blame " + recording);
   CHECK(blamed.exit_status == 2);

@@ -55,7 +55,7 @@ std::vector<std::string> query_rows(const std::string& file, const std::string& 
   REQUIRE(sqlite3_open_v2(file.c_str(), &database, SQLITE_OPEN_READONLY, nullptr) == SQLITE_OK);
   std::vector<std::string> rows;
   const auto add_row = [](void* rows, int, char** values, char**) {
-    static_cast<std::vector<std::string>*>(rows)->push_back(values[0] ? values[0] : "NULL");
+    static_cast<std::vector<std::string>*>(rows)->emplace_back(values[0] ? values[0] : "NULL");
     return 0;
   };
   char* error = nullptr;
@@ -73,7 +73,7 @@ std::string documented_query() {
   for (std::string line; std::getline(doc, line);) {
     if (line.find("    SELECT") != 0 && query.empty()) continue;
     query += line + "\n";
-    if (line.find(';') != std::string::npos) break;
+    if (line.contains(';')) break;
   }
   return query;
 }
@@ -128,14 +128,14 @@ TEST_CASE("export: mermaid exports a range and rejects a run that is too long") 
   const std::string diagram = recorded.exported("mermaid", "--from-event 100 --until 300");
   CHECK(diagram.find("sequenceDiagram\n    title three-node-crashes seed 3, events 100 to 300\n") ==
         0);
-  CHECK(diagram.find("    participant n2\n") != std::string::npos);
-  CHECK(diagram.find("->>") != std::string::npos);
+  CHECK(diagram.contains("    participant n2\n"));
+  CHECK(diagram.contains("->>"));
   const std::string out = recorded.path("whole.mmd");
   const ProgramResult whole =
       run_command(kSim + "export " + recorded.file + " --as mermaid -o " + out);
   CHECK(whole.exit_status == kUsage);
   for (const char* advice : {"--from-event", "--until", "vordb-sim shrink"})
-    CHECK(whole.err.find(advice) != std::string::npos);
+    CHECK(whole.err.contains(advice));
   CHECK(read_file(out).empty());
 }
 
@@ -175,9 +175,8 @@ TEST_CASE("export: a run that diverges from its recording is exported with a war
       kSim + "export " + recorded.file + " --as perfetto -o " + recorded.path("run.json");
   const ProgramResult whole = run_command(command);
   CHECK(whole.exit_status == 0);
-  CHECK(whole.err.find("run.rec: all decisions match, but the run ends differently") !=
-        std::string::npos);
-  CHECK(whole.err.find("; exporting the run as this build executes it\n") != std::string::npos);
+  CHECK(whole.err.contains("run.rec: all decisions match, but the run ends differently"));
+  CHECK(whole.err.contains("; exporting the run as this build executes it\n"));
   // There is no warning for a range that ends before the divergence.
   const ProgramResult part = run_command(command + " --until 500");
   CHECK(part.exit_status == 0);
@@ -190,7 +189,7 @@ TEST_CASE("export: invalid arguments and files are usage errors") {
   const auto check_rejected = [&](const std::string& arguments, const std::string& error) {
     const ProgramResult result = run_command(kSim + "export " + arguments);
     CHECK_MESSAGE(result.exit_status == kUsage, arguments);
-    CHECK_MESSAGE(result.err.find(error) != std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.contains(error), result.err);
   };
   const std::string good = recorded.file + " --as perfetto -o " + out;
   check_rejected(recorded.file + " --as svg -o " + out,

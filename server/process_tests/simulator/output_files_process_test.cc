@@ -41,7 +41,7 @@ TEST_CASE("output files: a missing directory is rejected before any work starts"
     CAPTURE(arguments);
     const ProgramResult result = work.run(arguments);
     CHECK(result.exit_status == kUsage);
-    CHECK_MESSAGE(result.err.find("no such directory: none") != std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.contains("no such directory: none"), result.err);
   }
 }
 
@@ -62,13 +62,13 @@ TEST_CASE("output files: an output that is also an input is rejected, and the in
     CAPTURE(arguments);
     const ProgramResult result = work.run(arguments);
     CHECK(result.exit_status == kUsage);
-    CHECK_MESSAGE(result.err.find("would overwrite an input") != std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.contains("would overwrite an input"), result.err);
     CHECK((read_file(work.path("r.rec")) == recording));
     CHECK((read_file(work.path("s.json")) == scenario));
   }
   const ProgramResult saved =
       run_command("cd " + work.dir.path() + " && echo 'save link' | " + kSim + "debug r.rec");
-  CHECK(saved.out.find("would overwrite an input") != std::string::npos);
+  CHECK(saved.out.contains("would overwrite an input"));
   CHECK((read_file(work.path("r.rec")) == recording));
 }
 
@@ -81,7 +81,7 @@ TEST_CASE("output files: two outputs with the same path are rejected before eith
     CAPTURE(arguments);
     const ProgramResult result = work.run(arguments);
     CHECK(result.exit_status == kUsage);
-    CHECK_MESSAGE(result.err.find("are the same file") != std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.contains("are the same file"), result.err);
     CHECK_FALSE(std::filesystem::exists(work.path("x")));
   }
   // Several outputs may use /dev/null.
@@ -118,7 +118,7 @@ TEST_CASE("output files: failures are saved to distinct files for any scenario n
     CAPTURE(name);
     const ProgramResult result = work.run("swarm s.json --set 'name=\"" + name + "\"'" + failing);
     CHECK(result.exit_status == 1);
-    CHECK_MESSAGE(result.err.find("cannot save the failure") == std::string::npos, result.err);
+    CHECK_MESSAGE(!result.err.contains("cannot save the failure"), result.err);
     size_t recordings = 0;
     for (const auto& file : std::filesystem::directory_iterator(work.path("vordb-sim-failures")))
       recordings += file.path().extension() == ".rec";

@@ -27,7 +27,7 @@ TEST_CASE("sim: promote writes a golden script, and --rewrite restores its expec
   const ProgramResult promoted = run_command(kSim + "promote " + recording + " -o " + script +
                                              " --description 'a put and a get' --seconds 200");
   REQUIRE_MESSAGE(promoted.exit_status == 0, promoted.err);
-  CHECK(promoted.out.find("result PASS\n") != std::string::npos);
+  CHECK(promoted.out.contains("result PASS\n"));
   const std::string text = read_file(script);
   CHECK(text.starts_with("VorDB golden script 1\n# a put and a get\nscenario\n  {"));
   CHECK(text.ends_with("  result PASS\n"));
@@ -52,7 +52,7 @@ TEST_CASE("sim: promote reports invalid arguments and files as usage errors") {
     CAPTURE(arguments);
     const ProgramResult result = run_command(kSim + "promote " + arguments);
     CHECK(result.exit_status == 2);
-    CHECK_MESSAGE(result.err.find(error) != std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.contains(error), result.err);
   };
   check_rejected("", "promote expects RECORDING -o FILE, or --rewrite FILE...");
   check_rejected("run.rec", "promote expects RECORDING -o FILE");

@@ -56,7 +56,7 @@ TEST_CASE("replay: reproduces a run from its recording alone") {
     CHECK(replayed["replay"] == "identical to the recording");
   }
   const ProgramResult text = run_command(kSim + "replay " + recorded.file);
-  CHECK(text.out.find("replay: identical to the recording\n") != std::string::npos);
+  CHECK(text.out.contains("replay: identical to the recording\n"));
 }
 
 TEST_CASE("run: the long tables are printed only with --statistics") {
@@ -66,8 +66,7 @@ TEST_CASE("run: the long tables are printed only with --statistics") {
        {"run " + scenario, "replay " + recorded.file, "swarm " + scenario + "--seeds 7..7"}) {
     for (const std::string flag : {"", " --statistics"}) {
       const std::string out = run_command(kSim + command + flag).out;
-      CHECK_MESSAGE((out.find("\nexactly_one_response ") == std::string::npos) == flag.empty(),
-                    out);
+      CHECK_MESSAGE((!out.contains("\nexactly_one_response ")) == flag.empty(), out);
     }
   }
 }
@@ -77,7 +76,7 @@ TEST_CASE("blame: a run that is too long for a report is rejected before the sea
   const ProgramResult result =
       run_command(kSim + "blame " + recorded.file + " -o " + recorded.dir.path() + "/blame.html");
   CHECK(result.exit_status == kUsage);
-  CHECK_MESSAGE(result.err.find("omit -o") != std::string::npos, result.err);
+  CHECK_MESSAGE(result.err.contains("omit -o"), result.err);
 }
 
 TEST_CASE("replay: --until stops the run, and --verbose prints the same lines as --trace") {
@@ -91,13 +90,13 @@ TEST_CASE("replay: --until stops the run, and --verbose prints the same lines as
   REQUIRE(end != std::string::npos);
   const std::string lines = part.out.substr(0, end);
   CHECK(std::count(lines.begin(), lines.end(), '\n') >= 51);
-  CHECK(read_file(trace).find(lines) != std::string::npos);
-  CHECK(part.out.find("replay: matches the recording so far\n") != std::string::npos);
+  CHECK(read_file(trace).contains(lines));
+  CHECK(part.out.contains("replay: matches the recording so far\n"));
 
   const Json position =
       json_of(run_command(kSim + "replay " + recorded.file + " --until 2050 --json"), 0);
   CHECK(position["event"] == 2050);
-  CHECK(part.out.find(position["hash"].get<std::string>()) != std::string::npos);
+  CHECK(part.out.contains(position["hash"].get<std::string>()));
   CHECK(position["replay_is_same"] == true);
 }
 
@@ -140,7 +139,7 @@ TEST_CASE("replay: invalid arguments and files are usage errors") {
   const auto check_rejected = [](const std::string& arguments, const std::string& error) {
     const ProgramResult result = run_command(kSim + "replay " + arguments);
     CHECK_MESSAGE(result.exit_status == kUsage, arguments);
-    CHECK_MESSAGE(result.err.find(error) != std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.contains(error), result.err);
   };
   const std::string bytes = read_file(recorded.file);
   const auto write_variant = [&](const std::string& content) {
@@ -161,15 +160,14 @@ TEST_CASE("replay: invalid arguments and files are usage errors") {
   check_rejected(recorded.file + " --from-event 5", "--from-event requires --verbose");
   check_rejected(recorded.file + " --verbose --json", "cannot be combined");
   check_rejected("", "recording is required");
-  CHECK(run_command(kSim + "run " + recorded.file).err.find("vordb-sim replay") !=
-        std::string::npos);
+  CHECK(run_command(kSim + "run " + recorded.file).err.contains("vordb-sim replay"));
   const ProgramResult missing_dir =
       run_command(kSim + "run " + kScenario + kShort + "--record /nowhere/run.rec");
   CHECK(missing_dir.exit_status == kUsage);
-  CHECK(missing_dir.err.find("cannot be written") != std::string::npos);
+  CHECK(missing_dir.err.contains("cannot be written"));
   const ProgramResult full = run_command(kSim + "run " + kScenario + kShort + "--record /dev/full");
   CHECK(full.exit_status == kUsage);
-  CHECK(full.err.find("could not be written completely") != std::string::npos);
+  CHECK(full.err.contains("could not be written completely"));
 }
 
 }  // namespace

@@ -25,9 +25,7 @@ std::string record(const TempDir& dir, int seed) {
   return file;
 }
 
-bool has(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+bool has(const std::string& text, const std::string& part) { return text.contains(part); }
 
 std::string report(const std::string& arguments) {
   const ProgramResult result = run_command(kSim + "report " + arguments);

@@ -70,9 +70,9 @@ TEST_CASE("shrink: produces a much smaller recording with the same violation" *
   const auto timeline = json["timeline"].get<std::vector<std::string>>();
   // A single partition can cause more connection events than a summary shows.
   REQUIRE(timeline.size() == std::min<size_t>(json["timeline_lines"].get<size_t>(), 24));
-  CHECK(timeline.back().find("VIOLATED response_within_deadline") != std::string::npos);
-  CHECK(std::ranges::any_of(
-      timeline, [](const std::string& line) { return line.find("fault ") != std::string::npos; }));
+  CHECK(timeline.back().contains("VIOLATED response_within_deadline"));
+  CHECK(std::ranges::any_of(timeline,
+                            [](const std::string& line) { return line.contains("fault "); }));
 
   const Json replayed = json_of(run_command(kSim + "replay " + small + " --json"), 1);
   CHECK(replayed["replay_is_same"] == true);
@@ -85,9 +85,9 @@ TEST_CASE("shrink: produces a much smaller recording with the same violation" *
   const std::string same = dir.path() + "/same.rec";
   const ProgramResult text = run_command(kSim + "shrink " + small + " -o " + same + " --seconds 1");
   CHECK(text.exit_status == 0);
-  CHECK(text.out.find(": response_within_deadline: client") != std::string::npos);
-  CHECK(text.out.find(" s  VIOLATED response_within_deadline: client") != std::string::npos);
-  CHECK(text.out.find("\nvordb-sim replay " + same + " --verbose\n") != std::string::npos);
+  CHECK(text.out.contains(": response_within_deadline: client"));
+  CHECK(text.out.contains(" s  VIOLATED response_within_deadline: client"));
+  CHECK(text.out.contains("\nvordb-sim replay " + same + " --verbose\n"));
   CHECK(json_of(run_command(kSim + "replay " + same + " --json"), 1)["replay_is_same"] == true);
 }
 
@@ -98,7 +98,7 @@ TEST_CASE("shrink: a passing run and invalid arguments are usage errors") {
   const auto check_rejected = [](const std::string& arguments, const std::string& error) {
     const ProgramResult result = run_command(kSim + "shrink " + arguments);
     CHECK_MESSAGE(result.exit_status == kUsage, arguments);
-    CHECK_MESSAGE(result.err.find(error) != std::string::npos, result.err);
+    CHECK_MESSAGE(result.err.contains(error), result.err);
   };
   check_rejected(file + " -o " + small,
                  "the run ends with PASS; only a run with a violation can be shrunk");

@@ -27,9 +27,7 @@ ProgramResult swarm(const std::string& arguments) {
   return run_command(kSim + " swarm " + kScenarios + "one-node-crashes.json" + kTiny + arguments);
 }
 
-bool has(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+bool has(const std::string& text, const std::string& part) { return text.contains(part); }
 
 // Removes the timings, which differ between otherwise identical swarms.
 std::string without_times(const std::string& text) {

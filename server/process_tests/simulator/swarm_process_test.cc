@@ -51,14 +51,14 @@ pid_t launch(const std::vector<std::string>& arguments, const std::string& out,
 
 bool has_exited(pid_t process) {
   const std::string state = read_file("/proc/" + std::to_string(process) + "/stat");
-  return state.empty() || state.find(") Z ") != std::string::npos;
+  return state.empty() || state.contains(") Z ");
 }
 
 TEST_CASE("swarm processes: all runs complete with fewer file descriptors than jobs") {
   const ProgramResult result = run("ulimit -n 12; exec " + kSim + " swarm " + kScenario + kShort +
                                    "--seeds 1..40 --jobs 20 --json");
-  CHECK_MESSAGE(result.out.find("\"runs\":40,") != std::string::npos, result.out, result.err);
-  CHECK(result.out.find("\"not_run\":[]") != std::string::npos);
+  CHECK_MESSAGE(result.out.contains("\"runs\":40,"), result.out, result.err);
+  CHECK(result.out.contains("\"not_run\":[]"));
 }
 
 TEST_CASE("swarm processes: no run is counted if no process can be started") {
@@ -70,9 +70,9 @@ TEST_CASE("swarm processes: no run is counted if no process can be started") {
             " exec setpriv --reuid 65533 --clear-groups --inh-caps +dac_override" +
             " --ambient-caps +dac_override " + kSim + " " + mode + " " + kScenario + kShort);
     CHECK_MESSAGE(result.exit_status == kNotRun, result.out, result.err);
-    CHECK_MESSAGE(result.err.find("cannot start a process: ") != std::string::npos, result.err);
-    CHECK(result.out.find("VIOLATION") == std::string::npos);
-    if (mode == "swarm") CHECK(result.err.find("0 of 100 runs completed") != std::string::npos);
+    CHECK_MESSAGE(result.err.contains("cannot start a process: "), result.err);
+    CHECK(!result.out.contains("VIOLATION"));
+    if (mode == "swarm") CHECK(result.err.contains("0 of 100 runs completed"));
   }
 }
 
@@ -80,12 +80,12 @@ TEST_CASE("swarm processes: a failure to write the report is neither a pass nor 
   for (const std::string mode : {"run ", "swarm --seeds 1..2 "}) {
     const ProgramResult full = run(kSim + " " + mode + kScenario + kShort + ">/dev/full");
     CHECK_MESSAGE(full.exit_status == kNotRun, full.err);
-    CHECK(full.err.find("could not be written") != std::string::npos);
+    CHECK(full.err.contains("could not be written"));
   }
   const ProgramResult closed = run("env --default-signal=PIPE " + kSim + " run " + kScenario +
                                    kShort + "| true; exit ${PIPESTATUS[0]}");
   CHECK_MESSAGE(closed.exit_status == 128 + SIGPIPE, closed.err);
-  CHECK(closed.err.find("VIOLATION") == std::string::npos);
+  CHECK(!closed.err.contains("VIOLATION"));
 }
 
 TEST_CASE("swarm processes: a signal stops all workers, and partial results are printed") {
@@ -104,10 +104,9 @@ TEST_CASE("swarm processes: a signal stops all workers, and partial results are 
     if (signal == SIGKILL) continue;
     CHECK(WIFEXITED(status));
     CHECK(WEXITSTATUS(status) == kNotRun);
-    CHECK_MESSAGE(read_file(err).find("of 100000 runs completed") != std::string::npos,
-                  read_file(err));
-    CHECK(read_file(err).find("interrupted by signal") != std::string::npos);
-    CHECK(read_file(out).find("NOT RUN") != std::string::npos);
+    CHECK_MESSAGE(read_file(err).contains("of 100000 runs completed"), read_file(err));
+    CHECK(read_file(err).contains("interrupted by signal"));
+    CHECK(read_file(out).contains("NOT RUN"));
   }
 }
 
@@ -136,7 +135,7 @@ TEST_CASE("swarm processes: the time limit and a signal both name the seed of a 
     waitpid(process, &status, 0);
     CHECK(WEXITSTATUS(status) == (interrupt ? kNotRun : 1));
     const std::string output = read_file(out) + read_file(err);
-    const auto printed = [&](const char* text) { return output.find(text) != std::string::npos; };
+    const auto printed = [&](const char* text) { return output.contains(text); };
     INFO(output);
     CHECK(printed("running seeds: 7\n") == interrupt);
     CHECK(printed("seed 7: VIOLATION: the run did not finish") == !interrupt);
@@ -177,10 +176,9 @@ TEST_CASE("swarm processes: a crash of a worker is a violation, but an external 
     waitpid(process, &status, 0);
     CHECK(WEXITSTATUS(status) == (is_crash ? 1 : kNotRun));
     const bool is_violation =
-        read_file(out).find("seed 7: VIOLATION: the process was terminated by signal") !=
-        std::string::npos;
+        read_file(out).contains("seed 7: VIOLATION: the process was terminated by signal");
     CHECK(is_violation == is_crash);
-    const bool not_run = read_file(err).find("0 of 1 runs completed") != std::string::npos;
+    const bool not_run = read_file(err).contains("0 of 1 runs completed");
     CHECK(not_run == !is_crash);
   }
 }

@@ -227,9 +227,8 @@ void DebugSession::run(Arguments) {
 void DebugSession::find(Arguments words) {
   std::string text = words[0];
   for (size_t i = 1; i < words.size(); ++i) text += " " + words[i];
-  const std::optional<uint64_t> found = debugger_.find([&](const TimelineEvent& event) {
-    return format_event_details(event).find(text) != std::string::npos;
-  });
+  const std::optional<uint64_t> found = debugger_.find(
+      [&](const TimelineEvent& event) { return format_event_details(event).contains(text); });
   if (!found) return print_error(absl::StrCat("no later event contains ", text));
   debugger_.go_to(*found);
   print_position();

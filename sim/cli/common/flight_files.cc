@@ -64,7 +64,8 @@ absl::StatusOr<std::map<uint16_t, std::set<uint64_t>>> list_segments(std::string
     const std::string name = entry->path().filename();
     unsigned short shard = 0;
     unsigned long long segment = 0;
-    // NOLINTNEXTLINE(cert-err34-c): the name is compared with its reconstruction
+    // The name is compared with its reconstruction.
+    // NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion)
     std::sscanf(name.c_str(), "shard-%hu.%llu", &shard, &segment);
     for (const std::string_view suffix : {recorder::kInputsSuffix, recorder::kCheckpointSuffix}) {
       if (name == recorder::segment_name(shard, segment) + std::string(suffix))

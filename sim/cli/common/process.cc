@@ -46,6 +46,7 @@ constexpr useconds_t kPollUs = 5000;
     redirect(command.err, STDERR_FILENO);
   }
   std::vector<char*> args;
+  args.reserve(command.args.size());
   for (const std::string& word : command.args) args.push_back(const_cast<char*>(word.c_str()));
   args.push_back(nullptr);
   execvp(args[0], args.data());

@@ -99,6 +99,7 @@ struct ResidentMemory {
 ResidentMemory resident_memory() {
   long all = 0, resident = 0, shared = 0;
   if (FILE* const file = std::fopen("/proc/self/statm", "r")) {
+    // NOLINTNEXTLINE(bugprone-unchecked-string-to-number-conversion): the kernel writes the file
     if (std::fscanf(file, "%ld %ld %ld", &all, &resident, &shared) != 3) resident = shared = 0;
     std::fclose(file);
   }

@@ -57,6 +57,7 @@ void append_fault_row(std::string& out, const FaultPlan& plan, FaultKind kind,
 
 std::vector<FaultPointTotals> to_fault_point_totals(const FaultPointStats& fault_points) {
   std::vector<FaultPointTotals> sums;
+  sums.reserve(fault_points.fault_points.size());
   for (const FaultPointStats::Count& count : fault_points.fault_points)
     sums.push_back({count.is_enabled ? 1u : 0u, count.reach_count, count.fire_count});
   return sums;

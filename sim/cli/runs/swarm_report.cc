@@ -240,7 +240,7 @@ std::string escaped(const std::string& text) {
 // Wraps `text` in a code fence that is longer than any run of backticks in it.
 std::string fenced(const std::string& kind, const std::string& text) {
   std::string fence = "```";
-  while (text.find(fence) != std::string::npos) fence += '`';
+  while (text.contains(fence)) fence += '`';
   return absl::StrCat(fence, kind, "\n", text, text.ends_with('\n') ? "" : "\n", fence, "\n\n");
 }
 

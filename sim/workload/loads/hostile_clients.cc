@@ -394,13 +394,11 @@ void HostileClients::check_intrusion() {
   for (const Connection& connection : attack_->connections) {
     const std::string& input = connection.input;
     findings_.record_check(Property::kNoUnauthorizedAccess, true);
-    const bool is_rejected = attack_->protocol == Protocol::kRedis
-                                 ? input.find("-NOAUTH") != std::string::npos
+    const bool is_rejected = attack_->protocol == Protocol::kRedis ? input.contains("-NOAUTH")
                              : attack_->protocol == Protocol::kHttp
                                  ? input.starts_with("HTTP/1.1 401")
                                  : last_response(input).error().code() == "UNAUTHENTICATED";
-    if (!is_rejected && input.find("has not joined") == std::string::npos &&
-        connection.socket->node_balance())
+    if (!is_rejected && !input.contains("has not joined") && connection.socket->node_balance())
       report(Property::kNoUnauthorizedAccess, "answers a client without a login: " + input);
   }
 }

@@ -41,7 +41,7 @@ bool begins_calm(Scenario scenario) {
 }
 
 bool has_error_reply(const std::vector<RedisValue>& replies) {
-  return std::ranges::count(replies, '-', &RedisValue::type) != 0;
+  return std::ranges::contains(replies, '-', &RedisValue::type);
 }
 
 std::string job_data_key(size_t id) { return absl::StrCat("job:", id); }
@@ -100,7 +100,7 @@ void JobQueueLoad::step(bool is_loading, bool is_quiet) {
     Client& client = clients_[index];
     if (client.socket &&
         (is_excused_ || host_.machine(client.machine).start_id() != client.start_id ||
-         std::ranges::count(machines, client.machine) == 0)) {
+         !std::ranges::contains(machines, client.machine))) {
       client.may_have_run = true;
       disconnect(client);
     }
@@ -280,7 +280,7 @@ void JobQueueLoad::on_pop(Client& client, const RedisValue& reply) {
 void JobQueueLoad::check_blocked_workers(size_t id, uint64_t since_us, uint64_t limit_us) {
   const size_t queue = oracle_.jobs()[id].queue;
   for (const Client& worker : clients_) {
-    if (std::ranges::count(worker.pop.queues, queue) == 0) continue;
+    if (!std::ranges::contains(worker.pop.queues, queue)) continue;
     const uint64_t waited_us = now_us_ - std::clamp(since_us, worker.pop.sent_us, now_us_);
     findings_.record_check(Property::kRedisWorkersWake, worker.pop.sent_us < since_us);
     if (waited_us <= limit_us) continue;
@@ -308,6 +308,7 @@ void JobQueueLoad::increment(Client& client) {
 
 void JobQueueLoad::audit(Client& client) {
   std::vector<RedisCommand> commands;
+  commands.reserve(kQueues.size());
   for (size_t queue = 0; queue < kQueues.size(); ++queue)
     commands.push_back({queue == kSortedQueue ? "ZRANGE" : "LRANGE", kQueues[queue], "0", "-1"});
   send(client, commands, [this](const Replies& replies) {

@@ -738,8 +738,7 @@ void RedisLoad::record_key_loss(const StoredKey& key, KeyLoss loss, Findings& fi
   }
   for (size_t index = 0; index < clients_.size(); ++index) {
     Client& client = clients_[index];
-    if (key.key.find(absl::StrCat("private", index, ".", client.generation)) == std::string::npos)
-      continue;
+    if (!key.key.contains(absl::StrCat("private", index, ".", client.generation))) continue;
     findings.record_excuse(Property::kRedisSequential);
     if (client.connection && client.connection->action == Action::kPrivate) {
       client.connection->may_be_lost = true;

@@ -112,7 +112,7 @@ struct Command {
   bool accepts(size_t arguments) const {
     return arity < 0 ? arguments >= size_t(-arity) : arguments == size_t(arity);
   }
-  bool is_subcommand() const { return name.find('|') != std::string_view::npos; }
+  bool is_subcommand() const { return name.contains('|'); }
 };
 
 std::span<const Command> all_commands();

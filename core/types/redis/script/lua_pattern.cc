@@ -109,7 +109,7 @@ void LuaPattern::parse_special(std::string_view& rest, const std::vector<uint8_t
     if (!error_) items_.push_back({Kind::kFrontier, parse_set(rest)});
   } else {
     const auto capture = uint8_t(letter - '1');
-    if (capture >= captures_.size() || std::ranges::count(open_captures, capture) != 0)
+    if (capture >= captures_.size() || std::ranges::contains(open_captures, capture))
       error_ = "invalid capture index";
     items_.push_back({.kind = Kind::kBackReference, .capture = capture});
   }

@@ -95,7 +95,7 @@ int error_reply(lua_State* lua) {
   if (!has_one_string(lua)) return push_error(lua, "ERR wrong number or type of arguments");
   std::string_view text = check_string(lua, 1);
   if (text.starts_with('-')) text.remove_prefix(1);
-  const bool has_code = text.find(' ') != std::string_view::npos;
+  const bool has_code = text.contains(' ');
   return push_error(lua, concat({has_code ? "" : "ERR ", text}));
 }
 
@@ -206,7 +206,7 @@ std::string describe_error(lua_State* lua) {
 // error if it is invalid. The other flags select behavior that VorDB always or never has.
 std::string take_shebang(std::string_view& source, bool* is_read_only) {
   if (!source.starts_with("#!")) return {};
-  if (source.find('\n') == std::string_view::npos) return "ERR Invalid script shebang";
+  if (!source.contains('\n')) return "ERR Invalid script shebang";
   std::string_view line = source.substr(0, source.find('\n'));
   source.remove_prefix(line.size());
   const auto take_until = [](std::string_view& text, const char* separators) {
@@ -224,7 +224,7 @@ std::string take_shebang(std::string_view& source, bool* is_read_only) {
       return concat({"ERR Unknown lua shebang option: ", option});
     for (take_until(option, "="); !option.empty();) {
       const std::string_view flag = take_until(option, ",");
-      if (std::ranges::count(kFlags, flag) == 0)
+      if (!std::ranges::contains(kFlags, flag))
         return concat({"ERR Unexpected flag in script shebang: ", flag});
       *is_read_only |= flag == "no-writes";
     }

@@ -159,7 +159,7 @@ void ScriptRunner::add_caught_errors(std::string& replies) const {
   for (const std::string& error : unsupported_errors_) {
     // An uncaught error continues with the script's name instead of the line break.
     const std::string_view text = std::string_view(error).substr(0, error.size() - 2);
-    if (std::string_view(replies).substr(0, kSearchedBytes).find(text) == std::string_view::npos)
+    if (!std::string_view(replies).substr(0, kSearchedBytes).contains(text))
       prepend_caught_error(error, replies);
   }
 }

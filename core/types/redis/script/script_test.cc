@@ -11,7 +11,6 @@
 #include <thread>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "core/types/redis/commands/text.h"
 #include "core/wire/sanitized_test.h"
 
@@ -97,7 +96,7 @@ TEST_CASE("script: an abort names its limit, and cannot be caught") {
   for (const auto& each : cases) {
     const char *const source = each.first, *const limit = each.second;
     const std::string error = evaluate(source);
-    CHECK_MESSAGE((error.starts_with("ERR the script exceeded") && absl::StrContains(error, limit)),
+    CHECK_MESSAGE((error.starts_with("ERR the script exceeded") && error.contains(limit)),
                   std::string(source), ": ", error.substr(0, 200));
   }
 }
@@ -108,17 +107,15 @@ TEST_CASE("script: slow instructions end at the CPU time limit") {
         "local a = ('x'):rep(4e6) while true do local b = a .. a end",
         "local s = ('x'):rep(4e6) local t = {} for i = 1, 1e5 do t[i] = s end table.sort(t)",
         "local s = ('1'):rep(4e6) while s + 0 > 0 do end"}) {
-    CHECK_MESSAGE(absl::StrContains(evaluate(source, /*limits_cpu=*/true), "CPU time"),
-                  std::string(source));
+    CHECK_MESSAGE(evaluate(source, /*limits_cpu=*/true).contains("CPU time"), std::string(source));
   }
 }
 
 TEST_CASE("script: a step that cannot be interrupted starts only if its worst case fits") {
   for (const char* source : {"local t = {} for i = 1, 9000 do t[i + 0.5] = 1 end return 'done'",
                              "local s = ('x'):rep(12e6) return s < s or 'done'"}) {
-    CHECK(absl::StrContains(evaluate(source), "done"));
-    CHECK(absl::StrContains(evaluate(source, /*limits_cpu=*/false, /*spent_us=*/150'000),
-                            "next step"));
+    CHECK(evaluate(source).contains("done"));
+    CHECK(evaluate(source, /*limits_cpu=*/false, /*spent_us=*/150'000).contains("next step"));
   }
 }
 
@@ -162,7 +159,7 @@ TEST_CASE("script: random numbers use seeds and bounds beyond 32 bits") {
 
 TEST_CASE("script: redis.set_repl() checks its flags") {
   CHECK(evaluate("redis.set_repl(redis.REPL_NONE) return redis.REPL_ALL") == ":3\r\n");
-  CHECK(absl::StrContains(evaluate("redis.set_repl(4)"), "Invalid replication flags"));
+  CHECK(evaluate("redis.set_repl(4)").contains("Invalid replication flags"));
 }
 
 TEST_CASE("script: calls that crash the Lua libraries fail or return a result") {
@@ -182,10 +179,10 @@ TEST_CASE("script: calls that crash the Lua libraries fail or return a result") 
       {"return tostring(tostring({}) == tostring({}))", "false"},
       {"return string.dump(function() end)", "attempt to call"}};
   for (const auto& each : cases)
-    CHECK_MESSAGE(absl::StrContains(evaluate(each.first), each.second), std::string(each.first));
+    CHECK_MESSAGE(evaluate(each.first).contains(each.second), std::string(each.first));
   for (const char* name : {"load", "loadstring", "dofile", "io", "os", "debug", "require", "print",
                            "coroutine", "collectgarbage", "getfenv", "newproxy"})
-    CHECK(absl::StrContains(evaluate(concat({"return ", name})), "nonexistent global variable"));
+    CHECK(evaluate(concat({"return ", name})).contains("nonexistent global variable"));
 }
 
 TEST_CASE("script: the pattern functions agree with those of the Lua library") {
@@ -212,11 +209,10 @@ TEST_CASE("script: the pattern functions agree with those of the Lua library") {
          calls[random() % std::size(calls)], "}, '|')"});
     const std::string expected = evaluate_with_library(source), actual = evaluate(source);
     // The library reports a malformed pattern only if it gets to the malformed part.
-    const bool is_malformed =
-        absl::StrContains(actual, "pattern") || absl::StrContains(actual, "capture");
+    const bool is_malformed = actual.contains("pattern") || actual.contains("capture");
     if (is_error(actual) && (is_malformed || expected.empty())) continue;
     REQUIRE_MESSAGE(actual == expected, source);
-    matches += absl::StrContains(expected, "|");
+    matches += expected.contains("|");
   }
   CHECK(matches > 500);
 }

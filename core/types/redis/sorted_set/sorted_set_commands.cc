@@ -33,7 +33,7 @@ struct RangeOptions {
 
 RangeKind kind_in_name(std::string_view command) {
   if (command.ends_with("byscore") || command == "zcount") return RangeKind::kScore;
-  return command.find("lex") != std::string_view::npos ? RangeKind::kName : RangeKind::kRank;
+  return command.contains("lex") ? RangeKind::kName : RangeKind::kRank;
 }
 
 std::optional<Score> score_of(const KeyCall& call, std::string_view name) {
