@@ -13,12 +13,12 @@ estimate=
 if [ "$preset" = release ] && [ ! -e build/release/libvordb_core.a ]; then
   # CPU minutes on a fast machine. A slow one takes twice as long.
   case ${1:-all} in
-    all) cpu_minutes=12 ;;
-    vordb) cpu_minutes=5 ;;
-    *) cpu_minutes=8 ;;
+    all) cpu_minutes=22 ;;
+    vordb) cpu_minutes=12 ;;
+    *) cpu_minutes=14 ;;
   esac
   minutes=$(((cpu_minutes + jobs - 1) / jobs))
-  [ "$minutes" -ge 2 ] || minutes=2 # the longest step
+  [ "$minutes" -ge 3 ] || minutes=3 # the longest step
   estimate="about $minutes to $((2 * minutes)) minutes"
   echo "The first build takes $estimate with JOBS=$jobs. Later builds compile only the changes."
 fi
