@@ -122,7 +122,7 @@ test: build ## Run the tests, except the long ones
 test-all: test ## Run `make test`, then the long tests and the comparison with a second compiler
 	@scripts/install_deps.sh clang
 	$(call build_preset,clang-plain,vordb-sim)
-	VORDB_SIM_CLANG="$(CURDIR)/build/clang-plain/bin/vordb-sim" $(CTEST) --label-regex '^long$$'
+	VORDB_SIM_CLANG="$(CURDIR)/build/clang-plain/bin/vordb-sim" $(CTEST) --timeout 900 --label-regex '^long$$'
 
 .PHONY: swarm
 swarm: deps ## Simulate drawn scenarios for SECONDS_TO_RUN, with results in build/results
