@@ -1,6 +1,7 @@
 // HTTP request and response types used by the routing code, independent of the HTTP library.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
