@@ -23,6 +23,8 @@ from pathlib import Path
 SOURCE_DIR = Path(__file__).resolve().parents[2]
 BIN_DIR = Path(os.environ.get("BIN_DIR", SOURCE_DIR / "build/release/bin"))
 OUT_DIR = Path(os.environ.get("OUT_DIR", SOURCE_DIR / "build/nightly"))
+# Any sanitizer makes the largest scripts exceed their limit of CPU time.
+IS_SANITIZED = bool(os.environ.get("SANITIZE"))
 # ThreadSanitizer slows a node so much that the largest requests reach its fixed time limits.
 IS_SLOW_BUILD = "thread" in os.environ.get("SANITIZE", "")
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("VORDB_")}

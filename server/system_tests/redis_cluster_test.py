@@ -13,7 +13,7 @@ import redis
 from redis.backoff import ConstantBackoff
 from redis.retry import Retry
 
-from harness import IS_SLOW_BUILD, wait_until
+from harness import IS_SANITIZED, IS_SLOW_BUILD, wait_until
 from redis_harness import RedisTest, Workers, encode, plain
 
 RETRY = dict(retry=Retry(ConstantBackoff(0.02), 500), retry_on_error=[redis.ConnectionError])
@@ -213,9 +213,9 @@ class ClusterTest(RedisTest):
         follow = "local at = 0 for i = 1, ARGV[1] do at = redis.call('hget', KEYS[1], at) end return at"
         self.assertEqual(b.call("EVAL", follow, 1, "chain", 50), b"50")
         total = "local n = 0 for i = 1, ARGV[1] do n = n + redis.call('hincrby', KEYS[1], i, 1) end return n"
-        count = 50 if IS_SLOW_BUILD else 1000
+        count = 50 if IS_SANITIZED else 1000
         self.assertEqual(b.call("EVAL", total, 1, "chain", count), sum(range(3, count + 3)))
-        if not IS_SLOW_BUILD:
+        if not IS_SANITIZED:
             self.assertIn("1,000 different members", b.call("EVAL", total, 1, "chain", 1001))
         self.assertIn("too much data", b.call("EVAL", "return redis.call('hgetall', KEYS[1])", 1, "chain"))
         a.call("SADD", "set", *range(20_000))
