@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdlib>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -13,7 +12,6 @@
 #include "io/net/steady_time.h"
 #include "io/rocks/rocks_family_set.h"
 #include "io/rocks/rocks_log_mark.h"
-#include "io/rocks/rocks_store.h"
 #include "io/rocks/space_reclaimer.h"
 #include "io/rocks/wal_syncer.h"
 #include "rocksdb/db.h"
@@ -219,9 +217,7 @@ void GroupCommit::update_mark() {
 // rest to crash recovery.
 void GroupCommit::exit_on_error(const rocksdb::Status& status, std::string_view action) {
   if (status.ok()) return;
-  if (on_fatal_error_)
-    on_fatal_error_("the disk failed to " + std::string(action) + ": " + status.ToString());
-  std::_Exit(RocksStore::kExitCode);
+  on_fatal_error_("the disk failed to " + std::string(action) + ": " + status.ToString());
 }
 
 }  // namespace vordb::io

@@ -70,7 +70,7 @@ class GroupCommit {
   using FatalErrorHandler = std::function<void(std::string_view)>;
 
   // `db`, `families`, `reclaimer` and `mark_writer` must outlive this object. `on_fatal_error`
-  // receives the error message before the process exits.
+  // receives the error message, and must end the process.
   GroupCommit(rocksdb::DB& db, RocksFamilySet& families, SpaceReclaimer& reclaimer, Options options,
               LogMarkWriter& mark_writer, FatalErrorHandler on_fatal_error);
   // Writes and syncs the queued commits, then joins the thread.

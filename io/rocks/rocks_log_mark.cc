@@ -97,12 +97,13 @@ absl::Status write_log_mark(const std::string& directory, const LogMark& mark) {
 }
 
 LogMarkWriter::LogMarkWriter(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory,
-                             bool buffered, LogCallback log)
+                             bool buffered, LogCallback log, LogCallback on_fatal_error)
     : db_(db),
       watchdog_(watchdog),
       directory_(std::move(directory)),
       buffered_(buffered),
-      log_(std::move(log)) {
+      log_(std::move(log)),
+      on_fatal_error_(std::move(on_fatal_error)) {
   if (const std::optional<LogMark> mark = current_end()) write(*mark);
   thread_ = std::thread([this] { run(); });
   pthread_setname_np(thread_.native_handle(), "log mark");
@@ -134,6 +135,13 @@ std::optional<LogMark> LogMarkWriter::current_end() const {
 
 void LogMarkWriter::write(const LogMark& mark) {
   const DiskWatchdog::Operation probe = watchdog_.track(DiskWatchdog::Kind::kProbe);
+  // Writes to a deleted WAL still succeed, so the node would acknowledge data that it cannot keep.
+  if (::access((directory_ + "/CURRENT").c_str(), F_OK) != 0 && errno == ENOENT) {
+    on_fatal_error_(absl::StrCat(
+        "the files in ", directory_,
+        " were deleted or moved. Move them back if you can. Otherwise, in a cluster, replace this "
+        "node (vordb-cli cluster replace). On a single node, restore a backup"));
+  }
   last_mark_ = mark;
   const absl::Status status = write_log_mark(directory_, mark);
   // Log only the first failure in a row, since every attempt fails on a full disk.

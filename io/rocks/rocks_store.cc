@@ -54,10 +54,8 @@ class WalFailureListener : public rocksdb::EventListener {
     if (!armed_ || !error.file_path.ends_with(".log")) return;
     const bool writes = error.operation == rocksdb::FileOperationType::kAppend ||
                         error.operation == rocksdb::FileOperationType::kFlush;
-    if (on_fatal_error_)
-      on_fatal_error_(absl::StrCat("the disk failed to ",
-                                   writes ? "write: " : "sync: ", error.io_status.ToString()));
-    std::_Exit(RocksStore::kExitCode);
+    on_fatal_error_(absl::StrCat("the disk failed to ",
+                                 writes ? "write: " : "sync: ", error.io_status.ToString()));
   }
 
  private:
@@ -105,8 +103,9 @@ absl::StatusOr<std::unique_ptr<RocksStore>> RocksStore::open(const RocksStoreOpt
             return client_reserve_bytes(min_free_bytes, log_size->bytes());
           }});
   store->read_pool_ = std::make_unique<ReadPool>(read_thread_count(options));
-  store->log_mark_writer_ = std::make_unique<LogMarkWriter>(
-      *store->db_, store->watchdog_, options.directory, options.buffered, options.log);
+  store->log_mark_writer_ =
+      std::make_unique<LogMarkWriter>(*store->db_, store->watchdog_, options.directory,
+                                      options.buffered, options.log, store->on_fatal_error_);
   store->group_commit_ = std::make_unique<GroupCommit>(
       *store->db_, *store->families_, *store->reclaimer_,
       GroupCommit::Options{options.buffered, options.sync_interval_ms}, *store->log_mark_writer_,
@@ -116,12 +115,11 @@ absl::StatusOr<std::unique_ptr<RocksStore>> RocksStore::open(const RocksStoreOpt
 
 RocksStore::RocksStore(RocksStoreOptions options, FatalErrorHandler on_fatal_error)
     : options_(std::move(options)),
-      on_fatal_error_(std::move(on_fatal_error)),
-      watchdog_(options_.stall_timeout_ms,
-                [this](std::string_view reason) {
-                  if (on_fatal_error_) on_fatal_error_(reason);
-                  std::_Exit(kExitCode);
-                }),
+      on_fatal_error_([report = std::move(on_fatal_error)](std::string_view reason) {
+        if (report) report(reason);
+        std::_Exit(kExitCode);
+      }),
+      watchdog_(options_.stall_timeout_ms, on_fatal_error_),
       space_guard_(std::make_shared<SpaceGuard>(
           (options_.env ? options_.env : rocksdb::Env::Default())->GetFileSystem(),
           options_.directory, (options_.min_free_mb << 20) / 4)),

@@ -75,8 +75,8 @@ class RocksStore {
   // The process exit code after a disk failure (EX_IOERR).
   static constexpr int kExitCode = 74;
 
-  // Receives the error message when a write or sync fails or the disk times out. The process exits
-  // after it returns. Called on any thread.
+  // Receives the error message when a write or sync fails, the disk times out, or the store's files
+  // are deleted. The process exits after it returns. Called on any thread.
   using FatalErrorHandler = std::function<void(std::string_view)>;
 
   // Opens or creates the store, replaying at most 64 MiB of WAL. Errors:
@@ -127,7 +127,7 @@ class RocksStore {
   absl::Status in_use_error() const;
 
   RocksStoreOptions options_;
-  FatalErrorHandler on_fatal_error_;
+  FatalErrorHandler on_fatal_error_;  // calls the handler of open(), and then exits
   // False until the first commit, and again during shutdown. The listener for WAL I/O errors exits
   // the process only while this is true.
   std::atomic<bool> has_committed_{false};

@@ -145,6 +145,19 @@ TEST_CASE("a full disk accepts writes again after keys are deleted or a bucket i
   }
 }
 
+TEST_CASE("a node exits if the files of its store are deleted") {
+  TempDir dir;
+  NodeProcess node(dir.path());
+  node.start();
+  REQUIRE(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 200);
+  // Writes to the open WAL would still succeed, and the directory remains.
+  std::filesystem::rename(dir.path() + "/store", dir.path() + "/old");
+  std::filesystem::create_directory(dir.path() + "/store");
+  std::filesystem::remove_all(dir.path() + "/old");
+  CHECK(node.wait(30'000) == 74);
+  CHECK_MESSAGE(node.log().contains("were deleted or moved"), node.log());
+}
+
 TEST_CASE("other users cannot access a new data directory, or the store in an existing one") {
   namespace fs = std::filesystem;
   const auto is_private = [](const fs::path& path) {
