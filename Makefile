@@ -141,7 +141,7 @@ properties: deps ## Run the property tests with CASES inputs each, with results 
 	mkdir -p build/results
 	VORDB_PROPERTY_CASES=$(CASES) VORDB_PROPERTY_SEED=$$(($(FIRST_SEED) + $(firstword $(subst /, ,$(SHARD))))) \
 	  $(CTEST) --timeout 3600 --label-regex '^properties$$' --label-exclude '^long$$' \
-	  --output-junit "$(CURDIR)/build/results/properties.xml"
+	  --overwrite BuildName=properties --output-junit "$(CURDIR)/build/results/properties.xml"
 
 .PHONY: verify
 verify: build ## Run all verification layers and mutants, and write docs/testing/results.md; resumes
