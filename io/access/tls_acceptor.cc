@@ -95,15 +95,14 @@ bool TlsAcceptor::try_free_handshake_slot() {
 
 void TlsAcceptor::pass_to_server(const ClientPointer& client) {
   if (should_reject(*client->socket))
-    audit_.record_rejection({"", client->address, "handshake", "", "client did not use TLS"});
+    audit_.record({"", client->address, "handshake", "", "client did not use TLS"});
   detach(client)(std::move(client->socket));
 }
 
 // `client` is passed by value because detach() erases the list entry a reference could point to.
 // NOLINTNEXTLINE(performance-unnecessary-value-param)
 void TlsAcceptor::drop(ClientPointer client, const std::string& reason) {
-  if (!client->address.empty())
-    audit_.record_rejection({"", client->address, "handshake", "", reason});
+  if (!client->address.empty()) audit_.record({"", client->address, "handshake", "", reason});
   client->socket->close();
   detach(client)(nullptr);
 }

@@ -248,12 +248,12 @@ TEST_CASE(
   testing::MemoryLog log;
   {
     AuditLog audit(log.system);
-    for (int i = 0; i < 3; ++i) audit.record_rejection({"", "proxy", "get", "", "no"}, 5);
+    for (int i = 0; i < 3; ++i) audit.record({"", "proxy", "get", "", "no"}, 5);
     for (int i = 0; i < 70; ++i)
-      audit.record_rejection({"shop", "proxy", "get", std::to_string(i), "forbidden"}, 5);
-    audit.record_rejection({"shop", "proxy", "admin/force", "", "forbidden"}, 5);
+      audit.record({"shop", "proxy", "get", std::to_string(i), "forbidden"}, 5);
+    audit.record({"shop", "proxy", "admin/force", "", "forbidden"}, 5);
     for (const char* bucket : {"a", "b", "b"})
-      audit.record_rejection({"shop", "proxy", "delete_bucket", bucket, "forbidden"}, 5);
+      audit.record({"shop", "proxy", "delete_bucket", bucket, "forbidden"}, 5);
     CHECK(log.count("admin/force") == 1);
     CHECK(log.count("delete_bucket") == 2);
     audit.report_omitted(1'000'004);
@@ -263,7 +263,7 @@ TEST_CASE(
                     R"("count":2})") == 1);
     CHECK(log.count(R"("action":"get","object":"","outcome":"omitted","count":6})") == 1);
     for (const char* bucket : {"1", "2", "3", "4", "5"})
-      audit.record_rejection({"anonymous", "proxy", "put", bucket, "forbidden"}, 1'000'006);
+      audit.record({"anonymous", "proxy", "put", bucket, "forbidden"}, 1'000'006);
   }
   CHECK(log.count(R"("action":"put","object":"","outcome":"omitted","count":4})") == 1);
 }

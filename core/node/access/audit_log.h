@@ -32,12 +32,12 @@ class AuditLog {
   explicit AuditLog(System& system) : system_(system) {}
   ~AuditLog() { report_omitted(UINT64_MAX); }
 
-  void record(const AuditEntry& entry) const;
-  // Like record(), but rate-limited, because any client can cause rejections. Each user and action
-  // has its own limit, so that no rejections can hide those of another kind. Unknown clients share
-  // one limit. Excess entries are counted.
-  void record_rejection(const AuditEntry& entry, uint64_t now_us);
-  void record_rejection(const AuditEntry& entry) { record_rejection(entry, system_.steady_us()); }
+  // Logs every entry with the outcome "ok" or "unknown". The others are rejections, which are
+  // rate-limited because any client can cause them. Each user and action has its own limit, so that
+  // no rejections can hide those of another kind. Unknown clients share one limit. Excess entries
+  // are counted.
+  void record(const AuditEntry& entry, uint64_t now_us);
+  void record(const AuditEntry& entry) { record(entry, system_.steady_us()); }
   // Logs the counts of excess entries once their second has passed. Must be called periodically.
   void report_omitted(uint64_t now_us);
 
@@ -46,6 +46,8 @@ class AuditLog {
     LogThrottle throttle;
     uint64_t omitted = 0;
   };
+
+  void write(const AuditEntry& entry) const;
 
   System& system_;
   std::mutex mutex_;

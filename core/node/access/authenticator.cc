@@ -70,7 +70,7 @@ std::optional<ClientError> Login::log_in(const Credentials& credentials) {
   const bool known = name == kAdminName || authenticator_.configuration().user(name);
   if (!known && authenticator_.configuration().epoch == 0) return no_users_yet();
   // Unknown names are not logged: they may be a secret entered in the wrong field.
-  audit_.record_rejection(
+  audit_.record(
       {known ? name : "", address_, "login", "", known ? "wrong secret" : "unknown user"});
   return unauthenticated("invalid user name or secret");
 }
@@ -78,7 +78,7 @@ std::optional<ClientError> Login::log_in(const Credentials& credentials) {
 bool Login::invalidate_if_revoked() {
   if (!user_ || user_ == kNoUser || user_ == authenticator_.find_user(name_, secret_hash_))
     return false;
-  audit_.record_rejection({name_, address_, "login", "", "secret revoked"});
+  audit_.record({name_, address_, "login", "", "secret revoked"});
   user_ = kNoUser;
   return true;
 }
@@ -130,7 +130,7 @@ void Login::record_rejection(UserId user, std::string action, std::string object
                              std::string reason) {
   AuditEntry rejection = audit_entry(user, std::move(action), std::move(object));
   rejection.outcome = std::move(reason);
-  audit_.record_rejection(rejection);
+  audit_.record(rejection);
 }
 
 AuditEntry Login::audit_entry(UserId user, std::string action, std::string object) const {
