@@ -209,7 +209,8 @@ const char* describe_property(Property property) {
       return "A dump that succeeds has every acknowledged key, and a load that succeeds restores "
              "exactly the dump.";
     case Property::kConnectionLimits:
-      return "A node keeps its limits on connections, idle time and buffer memory.";
+      return "A node keeps its limits on connections, idle time, buffer memory and logged "
+             "rejections.";
     case Property::kTurnsBounded:
       return "Matching the patterns of subscribers never keeps a node from its other work for "
              "long.";

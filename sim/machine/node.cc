@@ -1,6 +1,7 @@
 #include "sim/machine/node.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -317,7 +318,20 @@ struct SimNode::Process final : System, NodePlatform {
   void log(LogLevel, std::string_view text) override {
     if (node.is_up_) node.host_.trace().note(node.now_us(), EventSource::node(node.number_), text);
   }
-  void audit(std::string_view) override {}
+  // A rejection is logged once per second. The limit leaves room for windows that are not aligned.
+  void audit(std::string_view json) override {
+    constexpr int kMaxRepetitions = 5;
+    if (!node.is_up_ || json.contains(R"("outcome":"ok")") ||
+        json.contains(R"("outcome":"unknown")"))
+      return;
+    const uint64_t second = node.now_us() / 1'000'000;
+    if (std::exchange(audit_second, second) != second) audited_rejections.clear();
+    node.host_.findings().record_check(Property::kConnectionLimits, /*relevant=*/false);
+    if (++audited_rejections[std::string(json)] != kMaxRepetitions + 1) return;
+    node.host_.findings().record_violation(
+        Property::kConnectionLimits,
+        absl::StrCat(node.name_, " floods its log with ", std::string(json)));
+  }
 
   // ---- NodePlatform
   StoreStats store_stats() override {
@@ -345,6 +359,8 @@ struct SimNode::Process final : System, NodePlatform {
   uint64_t match_steps = 0;
   uint64_t event_matching_ns = 0;
   uint64_t last_steady_us = 0;
+  uint64_t audit_second = 0;
+  std::map<std::string, int> audited_rejections;  // repetitions of each entry in `audit_second`
   bool is_listening = true;
   bool is_listening_for_http = true;
   uint64_t open_requests = 0;
