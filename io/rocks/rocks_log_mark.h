@@ -50,7 +50,7 @@ class LogMarkWriter {
   // Writes the initial mark before it returns. A failure to write a mark is only logged: the
   // previous mark is still a valid lower bound, and the node must keep running on a full disk. `db`
   // and `watchdog` must outlive this object. `log` may be null. `on_fatal_error` is called within
-  // 3 s after the store's files have been deleted or moved, and must end the process.
+  // 3 s after the directory or the WAL is deleted or moved, and must end the process.
   LogMarkWriter(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory, bool buffered,
                 LogCallback log, LogCallback on_fatal_error);
   // Writes the pending mark, if any.
@@ -65,6 +65,7 @@ class LogMarkWriter {
   void publish(LogMark mark);
 
  private:
+  bool has_lost_files() const;
   void write(const LogMark& mark);
   void run();
 
@@ -74,6 +75,7 @@ class LogMarkWriter {
   const bool buffered_;
   const LogCallback log_;
   const LogCallback on_fatal_error_;
+  const std::optional<uint64_t> lock_inode_;  // at the start; nullopt if unknown
   const std::string boot_id_ = kernel_boot_id();
   bool last_write_failed_ = false;    // used only by the writer thread
   std::optional<LogMark> last_mark_;  // used only by the writer thread

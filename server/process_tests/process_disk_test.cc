@@ -1,5 +1,6 @@
 // Tests a node whose disk is full or corrupt. A full disk rejects writes with a clear error while
 // reads continue. Corrupt data is reported and never served.
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -7,6 +8,7 @@
 
 #include <doctest/doctest.h>
 #include <csignal>
+#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -145,17 +147,26 @@ TEST_CASE("a full disk accepts writes again after keys are deleted or a bucket i
   }
 }
 
-TEST_CASE("a node exits if the files of its store are deleted") {
-  TempDir dir;
-  NodeProcess node(dir.path());
-  node.start();
-  REQUIRE(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 200);
-  // Writes to the open WAL would still succeed, and the directory remains.
-  std::filesystem::rename(dir.path() + "/store", dir.path() + "/old");
-  std::filesystem::create_directory(dir.path() + "/store");
-  std::filesystem::remove_all(dir.path() + "/old");
-  CHECK(node.wait(30'000) == 74);
-  CHECK_MESSAGE(node.log().contains("were deleted or moved"), node.log());
+TEST_CASE("a node exits if its store is replaced by a copy, or its WAL is deleted") {
+  namespace fs = std::filesystem;
+  for (const bool replace : {true, false}) {
+    CAPTURE(replace);
+    TempDir dir;
+    const fs::path store = dir.path() + "/store", copy = dir.path() + "/copy";
+    NodeProcess node(dir.path());
+    node.start();
+    REQUIRE(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 200);
+    fs::create_directory(copy);
+    for (const fs::path& file : fs::directory_iterator(store)) {
+      std::error_code renamed_meanwhile;
+      fs::copy(file, copy, renamed_meanwhile);
+      if (!replace && file.extension() == ".log") fs::remove(file);
+    }
+    if (replace)
+      REQUIRE(renameat2(AT_FDCWD, copy.c_str(), AT_FDCWD, store.c_str(), RENAME_EXCHANGE) == 0);
+    CHECK(node.wait(30'000) == 74);
+    CHECK_MESSAGE(node.log().contains("were deleted or moved"), node.log());
+  }
 }
 
 TEST_CASE("other users cannot access a new data directory, or the store in an existing one") {
