@@ -96,9 +96,11 @@ while [ ${#running[@]} -gt 0 ]; do
   for i in "${!running[@]}"; do
     kill -0 "${running[$i]}" 2>/dev/null && continue
     n=$((i + 1))
+    # Without seed nodes, a node that has lost its data would create a new cluster.
+    seeds=$(seq -f '127.0.0.1:%g' 7001 $((7000 + nodes)) | grep -v ":$((7000 + n))$" | paste -sd,)
     echo "node$n has stopped; see $data/n$n.log. To restart it, run this in another terminal, and stop it there:" >&2
     echo "  cd ${PWD@Q} && $bin/vordb --node-id node$n --data-dir $data/n$n --http-port $((4000 + n))" \
-      "--tcp-port $((5000 + n)) --redis-port ${redis_ports[i]}" >&2
+      "--tcp-port $((5000 + n)) --redis-port ${redis_ports[i]} --seed-nodes $seeds" >&2
     unset "running[$i]"
   done
 done

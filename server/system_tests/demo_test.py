@@ -9,7 +9,7 @@ import time
 import unittest
 from pathlib import Path
 
-from harness import BIN_DIR, SOURCE_DIR, SystemTest, is_listening, wait_until
+from harness import BIN_DIR, SOURCE_DIR, SystemTest, is_listening, request, wait_until
 
 
 class DemoTest(SystemTest):
@@ -64,6 +64,15 @@ class DemoTest(SystemTest):
         wait_until("both crashes are reported", lambda: self.output.read_text().count("--tcp-port") == 2)
         self.spawn("node2", "bash", "-c", re.search(r".*--node-id node2 .*", self.output.read_text())[0])
         wait_until("node2 listens on its Redis port", lambda: is_listening(port))
+
+    def test_the_restart_command_rejoins_a_node_that_has_lost_its_data(self):
+        self.start("cluster.sh")
+        self.assertEqual(request(4002, "PUT", "/kv/k?w=3", {"value": "v"}).status, 200)
+        (self.directory / "data/cluster/n1").rename(self.directory / "lost")
+        wait_until("the exit is reported", lambda: "--tcp-port" in self.output.read_text())
+        self.spawn("node1", "bash", "-c", re.search(r".*--node-id node1 .*", self.output.read_text())[0])
+        status = wait_until("node1 serves", lambda: (status := request(4001, "GET", "/kv/k").status) != 503 and status)
+        self.assertEqual(status, 200)
 
     def test_sites_stop_all_nodes_gracefully(self):
         self.check_signals("sites.py", "run")
