@@ -51,9 +51,9 @@ LinkMatrix::WanQueue* LinkMatrix::wan_queue(uint32_t from, uint32_t to) {
   return &wan_queues_[site_of(from) * sites_ + site_of(to)];
 }
 
-bool LinkMatrix::is_wan_congested() const {
+bool LinkMatrix::was_wan_congested_after(uint64_t time_us) const {
   return std::ranges::any_of(
-      wan_queues_, [this](const WanQueue& wan) { return wan.congested_until_ns > now_us_ * 1000; });
+      wan_queues_, [&](const WanQueue& wan) { return wan.congested_until_ns > time_us * 1000; });
 }
 
 uint64_t LinkMatrix::transmission_us(uint32_t from, uint32_t to, uint64_t bytes) {

@@ -129,7 +129,8 @@ class LinkMatrix {
   void clog(uint32_t from, uint32_t to, uint64_t until_us);
   LinkFaultRates& fault_rates(uint32_t from, uint32_t to) { return at(from, to).fault_rates; }
   // Whether messages are queued between some sites, because they exceed the bandwidth.
-  bool is_wan_congested() const;
+  bool is_wan_congested() const { return was_wan_congested_after(now_us_); }
+  bool was_wan_congested_after(uint64_t time_us) const;
   // Until when they were queued on the link between two sites; 0: never.
   uint64_t congested_until_us(uint32_t from_site, uint32_t to_site) const {
     return wan_queues_[from_site * sites_ + to_site].congested_until_ns / 1000;

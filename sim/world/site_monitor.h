@@ -41,8 +41,6 @@ class SiteMonitor {
   void poll(FaultHost& host, uint64_t now_us, uint64_t load_us, uint64_t healthy_us,
             Findings& findings);
 
-  // When a link between sites last had more traffic than its bandwidth allows; 0: never.
-  uint64_t last_saturated_us() const { return last_saturated_us_; }
   const SiteStats& stats() const { return stats_; }
 
  private:
@@ -54,7 +52,7 @@ class SiteMonitor {
   const Scenario& scenario_;
   uint64_t max_stable_lag_ms_ = 0;
   std::map<uint32_t, uint64_t> last_current_us_;  // by machine: when its lag was within the limit
-  uint64_t last_saturated_us_ = 0;
+  uint64_t last_saturated_us_ = 0;  // the last poll at which a link between sites was congested
   SiteStats stats_;
 };
 

@@ -546,7 +546,7 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
       was_disturbed_since(earlier_by(affected_us, coordinator::TransferBackoff::kMaxDelayUs));
   causes.site_size = uint32_t(sim_operator_->in_site(node, MachineRole::kServing).size());
   causes.forced_recovery = fault_history_.has_forced_recovery;
-  causes.site_lag = site_monitor_.last_saturated_us() > affected_us;
+  causes.site_lag = links_->was_wan_congested_after(affected_us);
   causes.membership_changing = last_unsettled_us_ >= affected_us;
   causes.non_member =
       sim_operator_->role(node) != MachineRole::kServing || causes.membership_changing;
