@@ -75,8 +75,8 @@ bool detects_damage(const Configuration& configuration, const StoredKey& key,
          is_covered && config.ttl_seconds == 0;
 }
 
-// Whether some partition has no owner in the node's site yet.
-bool is_site_being_filled(const SimNode& node) {
+// Whether some partition has no owner in the node's site, which is being filled or is leaving.
+bool has_unowned_partition(const SimNode& node) {
   const Configuration* configuration = node.shards()[0].configuration().get();
   if (!configuration) return false;
   const SiteId site = configuration->site_named(node.options().site);
@@ -398,7 +398,7 @@ void World::track_wrong_clocks() {
   const uint64_t since_us =
       earlier_by(now_us_, kClockMemoryHeartbeats * scenario_.node.heartbeat_us());
   std::vector<int> majorities(scenario_.workload.sites);
-  uint32_t affected_sites = 0, running_sites = 0;
+  uint32_t affected_sites = 0, running_sites = 0, unfilled_sites = 0;
   for (const uint32_t machine : machines_in_service()) {
     const int64_t error_ms = faults_->has_wrong_clock() ? node(machine).time().error_ms() : 0;
     if (error_ms != 0) machines_[machine].wrong_clock_us = now_us_;
@@ -407,9 +407,12 @@ void World::track_wrong_clocks() {
     const bool is_wrong = machines_[machine].wrong_clock_us >= since_us;
     majorities[site_of(machine)] += is_wrong ? -1 : 1;
     affected_sites |= uint32_t(is_wrong) << site_of(machine);
-    if (node(machine).is_up() && machines_[machine].last_boot_us < since_us &&
-        !is_site_being_filled(node(machine)))
+    if (!node(machine).is_up()) continue;
+    if (has_unowned_partition(node(machine))) {
+      unfilled_sites |= 1u << site_of(machine);
+    } else if (machines_[machine].last_boot_us < since_us) {
       running_sites |= 1u << site_of(machine);
+    }
   }
   const bool is_disturbed =
       faults_->had_fault_since(since_us) ||
@@ -421,6 +424,9 @@ void World::track_wrong_clocks() {
   // A site that lacks data, or whose nodes have all restarted, follows the other sites (S12).
   if (affected_sites != 0 && fault_history_.sites_with_wrong_time != 0)
     fault_history_.sites_with_wrong_time |= ~running_sites & ((1u << majorities.size()) - 1);
+  // The timestamps of those sites stay ahead after their clocks have been corrected.
+  if (fault_history_.sites_with_wrong_time != 0)
+    fault_history_.sites_with_wrong_time |= unfilled_sites;
   if (affected_sites != 0)
     wrong_time_until_us_ = now_us_ + 1'000'000 + 8'000 * owed().max_clock_lead_ms;
 }
