@@ -38,6 +38,8 @@ else()
   execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc COMMAND_ERROR_IS_FATAL ANY)
   cmake_path(GET libgcc PARENT_PATH gcc_directory)
   string(APPEND CMAKE_CXX_FLAGS " --gcc-install-dir=${gcc_directory}")
+  # That library requests the unrolling of loops, which Clang cannot always do in instrumented code.
+  target_compile_options(vordb_flags INTERFACE -Wno-pass-failed)
 endif()
 
 if(VORDB_SANITIZE)
