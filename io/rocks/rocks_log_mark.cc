@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <pthread.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -19,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_split.h"
+#include "io/rocks/file_guard.h"
 #include "io/rocks/rocks_log_scan.h"
 #include "rocksdb/db.h"
 #include "rocksdb/transaction_log.h"
@@ -68,13 +68,6 @@ absl::Status sync_path(const std::string& path, int flags) {
   return status;
 }
 
-// Returns 0 if the file is missing, and nullopt after any other error.
-std::optional<uint64_t> lock_file_inode(const std::string& directory) {
-  struct stat file{};
-  if (::stat((directory + "/LOCK").c_str(), &file) == 0) return file.st_ino;
-  return errno == ENOENT ? std::optional<uint64_t>(0) : std::nullopt;
-}
-
 }  // namespace
 
 std::string kernel_boot_id() {
@@ -104,15 +97,14 @@ absl::Status write_log_mark(const std::string& directory, const LogMark& mark) {
   return sync_path(directory, O_RDONLY | O_DIRECTORY);
 }
 
-LogMarkWriter::LogMarkWriter(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory,
-                             bool buffered, LogCallback log, LogCallback on_fatal_error)
+LogMarkWriter::LogMarkWriter(rocksdb::DB& db, DiskWatchdog& watchdog, FileGuard& files,
+                             std::string directory, bool buffered, LogCallback log)
     : db_(db),
       watchdog_(watchdog),
+      files_(files),
       directory_(std::move(directory)),
       buffered_(buffered),
-      log_(std::move(log)),
-      on_fatal_error_(std::move(on_fatal_error)),
-      lock_inode_(lock_file_inode(directory_)) {
+      log_(std::move(log)) {
   if (const std::optional<LogMark> mark = current_end()) write(*mark);
   thread_ = std::thread([this] { run(); });
   pthread_setname_np(thread_.native_handle(), "log mark");
@@ -142,27 +134,10 @@ std::optional<LogMark> LogMarkWriter::current_end() const {
                  boot_id_};
 }
 
-// Writes to a deleted WAL still succeed, so the node would acknowledge data that it cannot keep.
-bool LogMarkWriter::has_lost_files() const {
-  // RocksDB keeps its lock file open, so that of another store cannot have the same inode.
-  const std::optional<uint64_t> inode = lock_file_inode(directory_);
-  if (inode && lock_inode_ && inode != lock_inode_) return true;
-  // A flush can delete the WAL between the lookups of its number and of its file.
-  for (int attempt = 0; attempt < 3; ++attempt) {
-    std::unique_ptr<rocksdb::LogFile> log;
-    if (!db_.GetCurrentWalFile(&log).IsPathNotFound()) return false;
-  }
-  return true;
-}
-
 void LogMarkWriter::write(const LogMark& mark) {
   const DiskWatchdog::Operation probe = watchdog_.track(DiskWatchdog::Kind::kProbe);
-  if (has_lost_files()) {
-    on_fatal_error_(absl::StrCat(
-        "files in ", directory_,
-        " were deleted or moved. Move them back if you can. Otherwise, start a member of a cluster "
-        "with an empty data directory and seed_nodes, or restore a backup on a single node"));
-  }
+  // A mark must not be written into another store, or describe a replaced WAL.
+  files_.check_all();
   last_mark_ = mark;
   const absl::Status status = write_log_mark(directory_, mark);
   // Log only the first failure in a row, since every attempt fails on a full disk.

@@ -24,6 +24,8 @@ class DB;
 
 namespace vordb::io {
 
+class FileGuard;
+
 struct LogMark {
   uint64_t log_number = 0;    // the active WAL file
   uint64_t synced_bytes = 0;  // synced length of that file; older files are fully synced
@@ -48,11 +50,11 @@ class LogMarkWriter {
   using LogCallback = std::function<void(std::string_view)>;
 
   // Writes the initial mark before it returns. A failure to write a mark is only logged: the
-  // previous mark is still a valid lower bound, and the node must keep running on a full disk. `db`
-  // and `watchdog` must outlive this object. `log` may be null. `on_fatal_error` is called within
-  // 3 s after the directory or the WAL is deleted or moved, and must end the process.
-  LogMarkWriter(rocksdb::DB& db, DiskWatchdog& watchdog, std::string directory, bool buffered,
-                LogCallback log, LogCallback on_fatal_error);
+  // previous mark is still a valid lower bound, and the node must keep running on a full disk.
+  // `files` are checked before each mark, and so every 3 s. The referenced objects must outlive
+  // this one. `log` may be null.
+  LogMarkWriter(rocksdb::DB& db, DiskWatchdog& watchdog, FileGuard& files, std::string directory,
+                bool buffered, LogCallback log);
   // Writes the pending mark, if any.
   ~LogMarkWriter();
   LogMarkWriter(const LogMarkWriter&) = delete;
@@ -65,17 +67,15 @@ class LogMarkWriter {
   void publish(LogMark mark);
 
  private:
-  bool has_lost_files() const;
   void write(const LogMark& mark);
   void run();
 
   rocksdb::DB& db_;
   DiskWatchdog& watchdog_;
+  FileGuard& files_;
   const std::string directory_;
   const bool buffered_;
   const LogCallback log_;
-  const LogCallback on_fatal_error_;
-  const std::optional<uint64_t> lock_inode_;  // at the start; nullopt if unknown
   const std::string boot_id_ = kernel_boot_id();
   bool last_write_failed_ = false;    // used only by the writer thread
   std::optional<LogMark> last_mark_;  // used only by the writer thread

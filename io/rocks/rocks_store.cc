@@ -10,12 +10,14 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "core/base/assert.h"
 #include "core/storage/free_space.h"
 #include "io/net/steady_time.h"
 #include "io/rocks/compaction_monitor.h"
 #include "io/rocks/corruption_listener.h"
 #include "io/rocks/data_dir.h"
+#include "io/rocks/file_guard.h"
 #include "io/rocks/group_commit.h"
 #include "io/rocks/log_size_monitor.h"
 #include "io/rocks/read_pool.h"
@@ -104,8 +106,8 @@ absl::StatusOr<std::unique_ptr<RocksStore>> RocksStore::open(const RocksStoreOpt
           }});
   store->read_pool_ = std::make_unique<ReadPool>(read_thread_count(options));
   store->log_mark_writer_ =
-      std::make_unique<LogMarkWriter>(*store->db_, store->watchdog_, options.directory,
-                                      options.buffered, options.log, store->on_fatal_error_);
+      std::make_unique<LogMarkWriter>(*store->db_, store->watchdog_, *store->file_guard_,
+                                      options.directory, options.buffered, options.log);
   store->group_commit_ = std::make_unique<GroupCommit>(
       *store->db_, *store->families_, *store->reclaimer_,
       GroupCommit::Options{options.buffered, options.sync_interval_ms}, *store->log_mark_writer_,
@@ -120,9 +122,11 @@ RocksStore::RocksStore(RocksStoreOptions options, FatalErrorHandler on_fatal_err
         std::_Exit(kExitCode);
       }),
       watchdog_(options_.stall_timeout_ms, on_fatal_error_),
-      space_guard_(std::make_shared<SpaceGuard>(
+      file_guard_(std::make_shared<FileGuard>(
           (options_.env ? options_.env : rocksdb::Env::Default())->GetFileSystem(),
-          options_.directory, (options_.min_free_mb << 20) / 4)),
+          on_fatal_error_)),
+      space_guard_(std::make_shared<SpaceGuard>(file_guard_, options_.directory,
+                                                (options_.min_free_mb << 20) / 4)),
       env_(rocksdb::NewCompositeEnv(space_guard_)),
       monitor_(std::make_shared<CompactionMonitor>()),
       sync_monitor_(std::make_shared<SyncMonitor>()),
@@ -201,9 +205,10 @@ absl::Status RocksStore::check_database() {
   const std::string text(discarded.ok() ? *discarded : discarded.status().message());
   if (absl::IsDataLoss(discarded.status()) && !options_.accept_log_loss) {
     return absl::DataLossError(absl::StrCat(
-        text,
-        ". Restore the missing or corrupt file if you can. Otherwise, in a cluster, replace this "
-        "node (vordb-cli cluster replace) and start it with --fresh-start, which deletes its data. "
+        absl::StripSuffix(text, "."),
+        ". Restore the missing or corrupt file if you can. Otherwise, in a cluster, start this "
+        "node once with --fresh-start and seed_nodes, which deletes its data and copies that of "
+        "the other replicas. "
         "On a single node, restore a backup, or start once with --accept-log-loss. Warning: "
         "--accept-log-loss permanently discards acknowledged writes"));
   }

@@ -33,6 +33,7 @@ class Status;
 namespace vordb::io {
 
 class CompactionMonitor;
+class FileGuard;
 class LogSizeMonitor;
 class GroupCommit;
 class LogMarkWriter;
@@ -132,8 +133,9 @@ class RocksStore {
   // the process only while this is true.
   std::atomic<bool> has_committed_{false};
   DiskWatchdog watchdog_;
-  const std::shared_ptr<SpaceGuard> space_guard_;
-  const std::unique_ptr<rocksdb::Env> env_;  // uses space_guard_ as its file system
+  const std::shared_ptr<FileGuard> file_guard_;
+  const std::shared_ptr<SpaceGuard> space_guard_;  // wraps file_guard_
+  const std::unique_ptr<rocksdb::Env> env_;        // uses space_guard_ as its file system
   const std::shared_ptr<CompactionMonitor> monitor_;
   const std::shared_ptr<SyncMonitor> sync_monitor_;
   const std::shared_ptr<LogSizeMonitor> log_size_;

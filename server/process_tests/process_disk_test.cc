@@ -147,26 +147,37 @@ TEST_CASE("a full disk accepts writes again after keys are deleted or a bucket i
   }
 }
 
-TEST_CASE("a node exits if its store is replaced by a copy, or its WAL is deleted") {
+TEST_CASE("a node exits if its store is replaced by a copy") {
   namespace fs = std::filesystem;
-  for (const bool replace : {true, false}) {
-    CAPTURE(replace);
-    TempDir dir;
-    const fs::path store = dir.path() + "/store", copy = dir.path() + "/copy";
-    NodeProcess node(dir.path());
-    node.start();
-    REQUIRE(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 200);
-    fs::create_directory(copy);
-    for (const fs::path& file : fs::directory_iterator(store)) {
-      std::error_code renamed_meanwhile;
-      fs::copy(file, copy, renamed_meanwhile);
-      if (!replace && file.extension() == ".log") fs::remove(file);
-    }
-    if (replace)
-      REQUIRE(renameat2(AT_FDCWD, copy.c_str(), AT_FDCWD, store.c_str(), RENAME_EXCHANGE) == 0);
-    CHECK(node.wait(30'000) == 74);
-    CHECK_MESSAGE(node.log().contains("were deleted or moved"), node.log());
+  TempDir dir;
+  const fs::path store = dir.path() + "/store", copy = dir.path() + "/copy";
+  NodeProcess node(dir.path());
+  node.start();
+  REQUIRE(node.http("PUT", "/kv/k", R"({"value":"v"})").status == 200);
+  fs::create_directory(copy);
+  for (const fs::path& file : fs::directory_iterator(store)) {
+    std::error_code renamed_meanwhile;
+    fs::copy(file, copy, renamed_meanwhile);
   }
+  REQUIRE(renameat2(AT_FDCWD, copy.c_str(), AT_FDCWD, store.c_str(), RENAME_EXCHANGE) == 0);
+  CHECK(node.wait(30'000) == 74);
+  CHECK_MESSAGE(node.log().contains("was deleted, moved or replaced"), node.log());
+}
+
+TEST_CASE("a node exits instead of acknowledging a write to a WAL that a copy has replaced") {
+  namespace fs = std::filesystem;
+  TempDir dir;
+  NodeProcess node(dir.path());
+  node.start();
+  REQUIRE(node.cli({"put", "k", "v"}).exit_status == 0);
+  for (const fs::path& file : fs::directory_iterator(dir.path() + "/store")) {
+    if (file.extension() != ".log") continue;
+    fs::copy(file, dir.path() + "/copy");
+    fs::rename(dir.path() + "/copy", file);
+  }
+  CHECK(node.cli({"put", "k", "lost"}).exit_status != 0);
+  CHECK(node.wait(30'000) == 74);
+  CHECK_MESSAGE(node.log().contains(".log was deleted, moved or replaced"), node.log());
 }
 
 TEST_CASE("other users cannot access a new data directory, or the store in an existing one") {
