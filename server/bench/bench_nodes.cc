@@ -17,15 +17,23 @@ namespace vordb::server {
 namespace {
 
 constexpr auto kAwaitTimeout = std::chrono::seconds(600);
+// A node reports its lag from periodic samples, and by its own clock.
+constexpr uint64_t kLagMarginMs = 3000;
 
-absl::StatusOr<uint64_t> fetch_repair_stat(const BenchNode& node, const char* name) {
+struct ReplicationBacklog {
+  uint64_t writes = 0;
+  uint64_t lag_ms = 0;
+};
+
+absl::StatusOr<ReplicationBacklog> fetch_backlog(const BenchNode& node) {
   const absl::StatusOr<std::string> body = bench_http_call(node, "GET", "/admin/repair");
   if (!body.ok()) return body.status();
-  const nlohmann::json repair = nlohmann::json::parse(*body, nullptr, false);
-  const auto found = repair.is_object() ? repair.find(name) : repair.end();
-  if (found == repair.end() || !found->is_number_unsigned())
-    return absl::InternalError(fmt::format("the response to GET /admin/repair lacks {}", name));
-  return found->get<uint64_t>();
+  nlohmann::json repair = nlohmann::json::parse(*body, nullptr, false);
+  for (const char* name : {"unacknowledged_dots", "convergence_lag_ms"}) {
+    if (!repair.is_object() || !repair[name].is_number_unsigned())
+      return absl::InternalError(fmt::format("the response to GET /admin/repair lacks {}", name));
+  }
+  return ReplicationBacklog{repair["unacknowledged_dots"], repair["convergence_lag_ms"]};
 }
 
 absl::StatusOr<std::vector<std::string>> fetch_metrics(const std::vector<BenchNode>& nodes) {
@@ -117,18 +125,21 @@ absl::Status await_handoffs(const std::vector<BenchNode>& nodes) {
 
 absl::Status await_replication(const std::vector<BenchNode>& nodes) {
   const auto deadline = std::chrono::steady_clock::now() + kAwaitTimeout;
+  const uint64_t start_ns = now_ns();
   // Each round asks all nodes, because the others would wait for a failed one until the deadline.
   for (size_t replicated = 0;; sleep_ms(10)) {
     for (size_t i = 0; i < nodes.size(); ++i) {
-      const absl::StatusOr<uint64_t> dots = fetch_repair_stat(nodes[i], "unacknowledged_dots");
-      if (!dots.ok()) return dots.status();
+      const uint64_t waited_ms = (now_ns() - start_ns) / 1'000'000;
+      const absl::StatusOr<ReplicationBacklog> backlog = fetch_backlog(nodes[i]);
+      if (!backlog.ok()) return backlog.status();
       if (i != replicated) continue;
-      if (*dots == 0) {
+      // The writes of other clients can keep the backlog from ever being empty.
+      if (backlog->writes == 0 || backlog->lag_ms + kLagMarginMs < waited_ms) {
         ++replicated;
       } else if (std::chrono::steady_clock::now() > deadline) {
         return absl::DeadlineExceededError(
             fmt::format("timed out waiting for replication: {}:{} has {} unacknowledged writes",
-                        nodes[i].host, nodes[i].http_port, *dots));
+                        nodes[i].host, nodes[i].http_port, backlog->writes));
       }
     }
     if (replicated == nodes.size()) return absl::OkStatus();

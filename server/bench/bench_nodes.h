@@ -31,8 +31,8 @@ absl::StatusOr<double> fetch_metric_sum(const std::vector<BenchNode>& nodes, con
 // Waits until no partition is being transferred. Returns FailedPrecondition if a node is not
 // connected to all others, and DeadlineExceeded after 10 minutes.
 absl::Status await_handoffs(const std::vector<BenchNode>& nodes);
-// Waits until all replicas have acknowledged all writes. Fails as soon as a node does not respond,
-// and with DeadlineExceeded after 10 minutes.
+// Waits until all replicas have acknowledged all earlier writes. Fails as soon as a node does not
+// respond, and with DeadlineExceeded after 10 minutes.
 absl::Status await_replication(const std::vector<BenchNode>& nodes);
 
 // Writes every key of `spec` once. Returns Internal if a write gets an error response.

@@ -3,10 +3,12 @@
 
 #include <doctest/doctest.h>
 #include <algorithm>
+#include <atomic>
 #include <cstring>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <sstream>
+#include <thread>
 
 #include "core/wire/sanitized_test.h"
 #include "io/access/secret_file.h"
@@ -361,6 +363,23 @@ TEST_CASE("bench: the wait for replication ends when any node fails") {
   REQUIRE(cluster.node(1).cli({"put", "key", "value"}).exit_status == 0);
   const absl::Status status = await_replication(nodes);
   CHECK_MESSAGE(has_substring(status.ToString(), std::to_string(nodes[1].http_port)), status);
+}
+
+TEST_CASE("bench: the wait for replication ends although other clients keep writing") {
+  Cluster cluster(2);
+  std::vector<BenchNode> nodes;
+  for (const size_t number : {1, 2})
+    nodes.push_back(
+        {"127.0.0.1", cluster.node(number).tcp_port(), cluster.node(number).http_port()});
+  std::atomic<int> writes = 0;
+  const std::jthread writer([&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) {
+      const std::string target = "/counter/" + std::to_string(writes) + "/increment";
+      writes += bench_http_call(nodes[0], "POST", target).ok();
+    }
+  });
+  REQUIRE(poll_until(30'000, [&] { return writes > 50; }));
+  CHECK(await_replication(nodes).ok());
 }
 
 TEST_CASE("bench: a short soak loses no write over kills and pauses" *
