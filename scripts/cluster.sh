@@ -53,6 +53,8 @@ await() {
   exit 1
 }
 
+peers_of() { seq -f '127.0.0.1:%g' 7001 $((7000 + nodes)) | grep -v ":$((7000 + $1))$" | paste -sd,; }
+
 is_in_use() { (: <"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
 
 # await would mistake another node on the same port for the one that it waits for.
@@ -71,13 +73,17 @@ done
 
 mkdir -p "$data"
 # The first node bootstraps the cluster and the others join it in turn. Existing members start together,
-# because each would wait for the others.
-seeds=""
-for n in $(seq $nodes); do
-  start "$n" "$seeds"
-  [ -d "$data/n$((n + 1))" ] || await "$n"
-  seeds=node1@127.0.0.1:7001
-done
+# because each would wait for the others. With seed nodes, one that has lost its data rejoins.
+if [ -d "$data/n2" ] || [ -d "$data/n3" ]; then
+  for n in $(seq $nodes); do start "$n" "$(peers_of "$n")"; done
+else
+  seeds=""
+  for n in $(seq $nodes); do
+    start "$n" "$seeds"
+    await "$n"
+    seeds=node1@127.0.0.1:7001
+  done
+fi
 for n in $(seq $nodes); do await "$n"; done
 # Until handoff ends, some partitions have fewer replicas than a quorum needs.
 "$bin/vordb-cli" --http-port 4001 cluster handoff --watch >/dev/null
@@ -97,7 +103,7 @@ while [ ${#running[@]} -gt 0 ]; do
     kill -0 "${running[$i]}" 2>/dev/null && continue
     n=$((i + 1))
     # Without seed nodes, a node that has lost its data would create a new cluster.
-    seeds=$(seq -f '127.0.0.1:%g' 7001 $((7000 + nodes)) | grep -v ":$((7000 + n))$" | paste -sd,)
+    seeds=$(peers_of "$n")
     echo "node$n has stopped; see $data/n$n.log. To restart it, run this in another terminal, and stop it there:" >&2
     echo "  cd ${PWD@Q} && $bin/vordb --node-id node$n --data-dir $data/n$n --http-port $((4000 + n))" \
       "--tcp-port $((5000 + n)) --redis-port ${redis_ports[i]} --seed-nodes $seeds" >&2

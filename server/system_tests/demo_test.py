@@ -74,6 +74,16 @@ class DemoTest(SystemTest):
         status = wait_until("node1 serves", lambda: (status := request(4001, "GET", "/kv/k").status) != 503 and status)
         self.assertEqual(status, 200)
 
+    def test_cluster_restarts_after_the_loss_of_any_data_directory(self):
+        process = self.start("cluster.sh")
+        self.assertEqual(request(4002, "PUT", "/kv/k?w=3", {"value": "v"}).status, 200)
+        for number in 1, 2, 3:
+            process.terminate()
+            process.wait(60)
+            shutil.rmtree(self.directory / f"data/cluster/n{number}")
+            process = self.start("cluster.sh")
+            self.assertEqual(request(4000 + number, "GET", "/kv/k").json()["value"], "v")
+
     def test_sites_stop_all_nodes_gracefully(self):
         self.check_signals("sites.py", "run")
 
