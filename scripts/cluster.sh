@@ -98,15 +98,15 @@ echo "web console: http://localhost:4001/console"
 # The other nodes keep running, so that a failure can be tried out.
 running=("${pids[@]}")
 while [ ${#running[@]} -gt 0 ]; do
-  wait -n "${running[@]}" 2>/dev/null || true
+  sleep 0.2 || true # `wait -n` would miss a node that exits during the report of another
   for i in "${!running[@]}"; do
     kill -0 "${running[$i]}" 2>/dev/null && continue
     n=$((i + 1))
     # Without seed nodes, a node that has lost its data would create a new cluster.
     seeds=$(peers_of "$n")
-    echo "node$n has stopped; see $data/n$n.log. To restart it, run this in another terminal, and stop it there:" >&2
+    echo "node$n has stopped; see $data/n$n.log. To restart it, run this in another terminal, and stop it there:" >&3
     echo "  cd ${PWD@Q} && $bin/vordb --node-id node$n --data-dir $data/n$n --http-port $((4000 + n))" \
-      "--tcp-port $((5000 + n)) --redis-port ${redis_ports[i]} --seed-nodes $seeds" >&2
+      "--tcp-port $((5000 + n)) --redis-port ${redis_ports[i]} --seed-nodes $seeds" >&3
     unset "running[$i]"
   done
-done
+done 3>&2 2>/dev/null # hides the shell's own notice of a killed process
