@@ -49,7 +49,7 @@ await() {
     fi
     sleep 0.1
   done
-  echo "node$n is not ready after 30 s; see $data/n$n.log" >&2
+  echo "node$n is not ready after 30 s; see $data/n$n.log. To start over without data, delete $data." >&2
   exit 1
 }
 
