@@ -93,9 +93,9 @@ void FileGuard::check_locked(const Identity& file) const {
   if (!inode || (*inode != 0 && *inode == file.inode)) return;
   on_lost_file_(absl::StrCat(
       file.path,
-      " was deleted, moved or replaced. Move the files back if you can. Otherwise, start a member "
-      "of a cluster with an empty data directory and seed_nodes, or restore a backup on a single "
-      "node"));
+      " was deleted, moved or replaced. If you still have the files, stop the node and move them "
+      "back, in place of any new ones. Otherwise, start a member of a cluster with an empty data "
+      "directory and seed_nodes, or restore a backup on a single node"));
 }
 
 }  // namespace vordb::io

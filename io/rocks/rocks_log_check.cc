@@ -142,7 +142,8 @@ absl::StatusOr<uint64_t> oldest_needed_log(const RocksStoreOptions& options) {
   OpenedDatabase raw = nullptr;
   const rocksdb::Status opened =
       rocksdb::DB::OpenForReadOnly(probe, options.directory, descriptors, &handles, &raw);
-  if (opened.IsCorruption()) return absl::DataLossError(opened.ToString());
+  if (opened.IsCorruption() || opened.IsPathNotFound())
+    return absl::DataLossError(opened.ToString());
   if (!opened.ok()) return absl::UnavailableError(opened.ToString());
   const std::unique_ptr<rocksdb::DB> db = take_database(raw);
   for (rocksdb::ColumnFamilyHandle* handle : handles)
@@ -166,6 +167,10 @@ absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t ol
         "%s/%06u.log is missing: all writes in it are lost, including %u synced bytes", directory,
         mark->log_number, mark->synced_bytes));
   }
+  // The mark lags behind a switch of the WAL, but RocksDB creates a file before it deletes the
+  // last.
+  if (read.ok() && list_logs(directory, 0).empty())
+    return absl::DataLossError(directory + "/*.log is missing: all unflushed writes are lost");
   WalChecker checker;
   for (const auto& [number, path] : logs) {
     if (absl::Status status = check_log_file(number, path, mark, checker); !status.ok())
@@ -181,8 +186,10 @@ absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t ol
       mark && (corruption.log < mark->log_number ||
                (corruption.log == mark->log_number && corruption.offset < mark->synced_bytes));
   if (was_synced) {
+    const uint64_t synced_bytes =
+        corruption.log == mark->log_number ? mark->synced_bytes - corruption.offset : 0;
     return absl::DataLossError(
-        absl::StrCat(location, ": lost ", bytes, " bytes with ",
+        absl::StrCat(location, ": lost ", std::max(bytes, synced_bytes), " bytes with ",
                      describe_sequences(checker.next_sequence(),
                                         std::max(mark->sequence, checker.last_sequence_after())),
                      "; the WAL was synced up to sequence number ", mark->sequence));

@@ -17,8 +17,8 @@
 namespace vordb::io {
 
 // Returns the number of the oldest WAL file that is not fully flushed to tables. Opens the store
-// read-only; it must not be open elsewhere. Returns DataLoss if the manifest is corrupt or lists a
-// closed WAL file that is missing or truncated, and Unavailable for other failures.
+// read-only; it must not be open elsewhere. Returns DataLoss if the manifest or a file that it
+// lists is missing or corrupt, and Unavailable for other failures.
 absl::StatusOr<uint64_t> oldest_needed_log(const RocksStoreOptions& options);
 
 // Checks the WAL files in `directory` that are numbered `oldest_log` or higher. Returns a

@@ -152,6 +152,31 @@ TEST_CASE("log check: a missing log is rejected, even if it is the store's first
   CHECK(store.open_with(0).empty());
 }
 
+TEST_CASE("log check: the loss of all logs is rejected, even if the mark names a flushed one") {
+  CrashedStore store(3);
+  CHECK(store.open_with(3).empty());
+  store.mark(store.ends[2]);
+  for (const fs::path& file : fs::directory_iterator(store.directory())) {
+    if (file.extension() == ".log") fs::remove(file);
+  }
+  CHECK(contains(store.open_error(), ".log is missing"));
+  CHECK(contains(store.open_with(3, true), "acknowledged writes are lost"));
+}
+
+TEST_CASE("log check: a lost manifest or table has a remedy other than --accept-log-loss") {
+  for (const char* const part : {"MANIFEST-", ".sst"}) {
+    CrashedStore store(3);
+    CHECK(store.open_with(3).empty());
+    for (const fs::path& file : fs::directory_iterator(store.directory())) {
+      if (contains(file.filename(), part)) fs::remove(file);
+    }
+    const std::string text = store.open_error();
+    CAPTURE(text);
+    CHECK(contains(text, "--fresh-start"));
+    CHECK_FALSE(contains(text, "--accept-log-loss"));
+  }
+}
+
 TEST_CASE("log check: a truncated, zeroed or overwritten tail is discarded and its size logged") {
   CrashedStore store(3);
   for (uint64_t size = store.ends[1]; size < store.ends[2]; ++size) {
@@ -181,6 +206,7 @@ TEST_CASE("log check: every byte that is marked as synced must be present") {
     store.mark(store.ends[1]);
     fs::resize_file(store.log(), size);
     CHECK(absl::IsDataLoss(store.check().status()) == (size < store.ends[1]));
+    CHECK_FALSE(contains(text_of(store.check().status()), "lost 0 bytes"));
   }
   store.restore();
   store.mark(store.ends[2]);

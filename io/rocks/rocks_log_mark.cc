@@ -117,6 +117,7 @@ LogMarkWriter::~LogMarkWriter() {
   }
   wake_.notify_one();
   thread_.join();
+  files_.check_all();  // there is no final mark if the WAL is missing
 }
 
 void LogMarkWriter::publish(LogMark mark) {

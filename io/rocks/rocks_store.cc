@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -81,6 +82,14 @@ std::optional<uint64_t> available_bytes(const std::string& directory) {
   struct statvfs stats;
   if (::statvfs(directory.c_str(), &stats) != 0) return std::nullopt;
   return uint64_t(stats.f_bavail) * stats.f_frsize;
+}
+
+absl::Status corruption_error(const std::string& problem) {
+  return absl::DataLossError(
+      problem +
+      ". In a cluster, start this node once with --fresh-start and seed_nodes to copy the data "
+      "from the other replicas. Warning: --fresh-start deletes this node's data, so writes "
+      "stored only on this node are lost. On a single node, restore a backup instead");
 }
 
 }  // namespace
@@ -188,20 +197,19 @@ absl::Status RocksStore::open_database() {
   return open_families(names);
 }
 
-// Returns the result of check_logs() for the WAL files that the store still needs.
-absl::StatusOr<std::string> RocksStore::check_wal() const {
-  const absl::StatusOr<uint64_t> oldest = oldest_needed_log(options_);
-  if (oldest.ok()) return check_logs(options_.directory, *oldest, options_.buffered);
-  return absl::Status(
-      oldest.status().code(),
-      absl::StrCat("the data directory ", options_.directory, ": ", oldest.status().message()));
-}
-
 // Must run before RocksDB recovers the WAL, because recovery discards records permanently.
 absl::Status RocksStore::check_database() {
   // A WAL that another process is writing to would appear torn.
   if (is_store_locked(options_.directory)) return in_use_error();
-  const absl::StatusOr<std::string> discarded = check_wal();
+  const absl::StatusOr<uint64_t> oldest = oldest_needed_log(options_);
+  const std::string open_failure =
+      absl::StrCat("the data directory ", options_.directory, ": ", oldest.status().message());
+  // Only the text tells the loss of a WAL file from that of a table or the manifest.
+  if (absl::IsDataLoss(oldest.status()) && !absl::StrContains(oldest.status().message(), "WAL"))
+    return corruption_error(open_failure);
+  const absl::StatusOr<std::string> discarded =
+      oldest.ok() ? check_logs(options_.directory, *oldest, options_.buffered)
+                  : absl::Status(oldest.status().code(), open_failure);
   const std::string text(discarded.ok() ? *discarded : discarded.status().message());
   if (absl::IsDataLoss(discarded.status()) && !options_.accept_log_loss) {
     return absl::DataLossError(absl::StrCat(
@@ -305,13 +313,7 @@ absl::Status RocksStore::check_format(const std::string& format) {
 absl::Status RocksStore::open_error(const rocksdb::Status& status) const {
   const std::string text =
       absl::StrCat("the data directory ", options_.directory, ": ", status.ToString());
-  if (status.IsCorruption()) {
-    return absl::DataLossError(
-        text +
-        ". In a cluster, start this node once with --fresh-start and seed_nodes to copy the data "
-        "from the other replicas. Warning: --fresh-start deletes this node's data, so writes "
-        "stored only on this node are lost. On a single node, restore a backup instead");
-  }
+  if (status.IsCorruption()) return corruption_error(text);
   if (!db_ && is_store_locked(options_.directory)) return in_use_error();
   return absl::UnavailableError(text);
 }

@@ -119,7 +119,6 @@ class RocksStore {
  private:
   RocksStore(RocksStoreOptions options, FatalErrorHandler on_fatal_error);
   absl::Status open_database();
-  absl::StatusOr<std::string> check_wal() const;
   absl::Status check_database();
   absl::Status open_families(const std::vector<std::string>& names);
   absl::Status create_missing_families();

@@ -180,6 +180,18 @@ TEST_CASE("a node exits instead of acknowledging a write to a WAL that a copy ha
   CHECK_MESSAGE(node.log().contains(".log was deleted, moved or replaced"), node.log());
 }
 
+TEST_CASE("a node that is stopped after the deletion of its WAL reports the loss") {
+  namespace fs = std::filesystem;
+  TempDir dir;
+  NodeProcess node(dir.path());
+  node.start();
+  for (const fs::path& file : fs::directory_iterator(dir.path() + "/store")) {
+    if (file.extension() == ".log") fs::remove(file);
+  }
+  node.signal(SIGTERM);
+  CHECK(node.wait(30'000) == 74);
+}
+
 TEST_CASE("other users cannot access a new data directory, or the store in an existing one") {
   namespace fs = std::filesystem;
   const auto is_private = [](const fs::path& path) {
