@@ -9,7 +9,7 @@ import socket
 import time
 import unittest
 
-from harness import BIN_DIR, is_listening, run, wait_until
+from harness import BIN_DIR, IS_SLOW_BUILD, is_listening, run, wait_until
 from redis_harness import RedisTest, Workers, encode
 
 
@@ -65,7 +65,9 @@ class OperationsTest(RedisTest):
         self.assertTrue(100 < usage["bytes"] / 30000 < 300, usage)
         self.send(client, (["DEL", key] for key in range(3000, 30000)))
         self.send(client, (["EXPIRE", key, 600] for key in range(1000)))
-        wait_until("the deleted keys are not counted", lambda: (shows(3000, 1000) or {}).get("exact"))
+        # A count is exact only if it is less than a second old, and a slow build takes longer to finish one.
+        wait_until("the deleted keys are not counted",
+                   lambda: (usage := shows(3000, 1000)) and (usage["exact"] or IS_SLOW_BUILD))
         self.assertIn(b"db0:keys=3000,expires=1000,", client.call("INFO", "keyspace"))
         self.send(client, (["PEXPIRE", key, 300] for key in range(1000)))
         wait_until("the expired keys are not counted", lambda: shows(2000, 0))
