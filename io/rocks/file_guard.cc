@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <cerrno>
+#include <filesystem>
 #include <optional>
 #include <utility>
 
@@ -10,8 +11,6 @@
 
 namespace vordb::io {
 namespace {
-
-std::string base_name(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
 // Returns 0 if the file is missing, and nullopt after any other error.
 std::optional<uint64_t> inode_of(const std::string& path) {
@@ -48,7 +47,7 @@ rocksdb::IOStatus FileGuard::NewWritableFile(const std::string& path,
                                              std::unique_ptr<rocksdb::FSWritableFile>* file,
                                              rocksdb::IODebugContext* debug) {
   rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
-  std::string name = base_name(path);
+  std::string name = std::filesystem::path(path).filename();
   if (status.ok() && (name.ends_with(".log") || name.starts_with("MANIFEST-"))) {
     track(path);
     *file = std::make_unique<GuardedFile>(std::move(*file), *this, std::move(name));
@@ -67,7 +66,7 @@ rocksdb::IOStatus FileGuard::DeleteFile(const std::string& path, const rocksdb::
                                         rocksdb::IODebugContext* debug) {
   {
     const std::lock_guard lock(mutex_);
-    files_.erase(base_name(path));
+    files_.erase(std::filesystem::path(path).filename());
   }
   return target()->DeleteFile(path, options, debug);
 }
@@ -75,7 +74,7 @@ rocksdb::IOStatus FileGuard::DeleteFile(const std::string& path, const rocksdb::
 void FileGuard::track(const std::string& path) {
   const std::optional<uint64_t> inode = inode_of(path);
   const std::lock_guard lock(mutex_);
-  if (inode) files_[base_name(path)] = {path, *inode};
+  if (inode) files_[std::filesystem::path(path).filename()] = {path, *inode};
 }
 
 void FileGuard::check_all() {

@@ -1,6 +1,7 @@
 #include "io/rocks/log_size_monitor.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <sstream>
 #include <string_view>
 
@@ -27,8 +28,6 @@ uint64_t blob_bytes(std::string_view reference) {
   reference.remove_prefix(std::min<size_t>(reference.size(), 1));
   return read_varint(reference) && read_varint(reference) ? read_varint(reference).value_or(0) : 0;
 }
-
-std::string file_name(const std::string& path) { return path.substr(path.rfind('/') + 1); }
 
 class LogSizeCollector : public rocksdb::TablePropertiesCollector {
  public:
@@ -91,7 +90,7 @@ void LogSizeMonitor::OnTableFileCreated(const rocksdb::TableFileCreationInfo& in
 
 void LogSizeMonitor::OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& info) {
   const std::lock_guard lock(mutex_);
-  if (const auto table = tables_.extract(file_name(info.file_path)))
+  if (const auto table = tables_.extract(std::filesystem::path(info.file_path).filename().string()))
     add_to_total(table.mapped(), -1);
 }
 
@@ -106,7 +105,8 @@ void LogSizeMonitor::add_table(const std::string& path,
   const double compression = double(properties.data_size) /
                              double(properties.raw_key_size + properties.raw_value_size + 1);
   usage.bytes += int64_t(raw_bytes * std::min(compression, 1.0));
-  if (tables_.emplace(file_name(path), usage).second) add_to_total(usage, 1);
+  if (tables_.emplace(std::filesystem::path(path).filename().string(), usage).second)
+    add_to_total(usage, 1);
 }
 
 // Assumes that each tombstone hides one row of average size.

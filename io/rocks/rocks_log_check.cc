@@ -169,7 +169,7 @@ absl::StatusOr<std::string> check_logs(const std::string& directory, uint64_t ol
   }
   // The mark lags behind a switch of the WAL, but RocksDB creates a file before it deletes the
   // last.
-  if (read.ok() && list_logs(directory, 0).empty())
+  if (read.ok() && logs.empty() && list_logs(directory, 0).empty())
     return absl::DataLossError(directory + "/*.log is missing: all unflushed writes are lost");
   WalChecker checker;
   for (const auto& [number, path] : logs) {
