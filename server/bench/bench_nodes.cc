@@ -124,19 +124,19 @@ absl::Status await_handoffs(const std::vector<BenchNode>& nodes) {
 }
 
 absl::Status await_replication(const std::vector<BenchNode>& nodes) {
-  const auto deadline = std::chrono::steady_clock::now() + kAwaitTimeout;
-  const uint64_t start_ns = now_ns();
+  const auto start = std::chrono::steady_clock::now();
   // Each round asks all nodes, because the others would wait for a failed one until the deadline.
   for (size_t replicated = 0;; sleep_ms(10)) {
     for (size_t i = 0; i < nodes.size(); ++i) {
-      const uint64_t waited_ms = (now_ns() - start_ns) / 1'000'000;
+      const auto waited = std::chrono::steady_clock::now() - start;
       const absl::StatusOr<ReplicationBacklog> backlog = fetch_backlog(nodes[i]);
       if (!backlog.ok()) return backlog.status();
       if (i != replicated) continue;
       // The writes of other clients can keep the backlog from ever being empty.
-      if (backlog->writes == 0 || backlog->lag_ms + kLagMarginMs < waited_ms) {
+      if (backlog->writes == 0 ||
+          std::chrono::milliseconds(backlog->lag_ms + kLagMarginMs) < waited) {
         ++replicated;
-      } else if (std::chrono::steady_clock::now() > deadline) {
+      } else if (waited > kAwaitTimeout) {
         return absl::DeadlineExceededError(
             fmt::format("timed out waiting for replication: {}:{} has {} unacknowledged writes",
                         nodes[i].host, nodes[i].http_port, backlog->writes));

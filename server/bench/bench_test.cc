@@ -353,12 +353,16 @@ TEST_CASE("bench: temporary nodes are removed, unless they fail") {
   CHECK_FALSE(std::filesystem::is_empty(dir.path()));
 }
 
+std::vector<BenchNode> bench_nodes(Cluster& cluster) {
+  std::vector<BenchNode> nodes;
+  for (size_t number = 1; number <= cluster.size(); ++number)
+    nodes.push_back(parse_bench_node(node_argument(cluster.node(number))).value());
+  return nodes;
+}
+
 TEST_CASE("bench: the wait for replication ends when any node fails") {
   Cluster cluster(2);
-  std::vector<BenchNode> nodes;
-  for (const size_t number : {1, 2})
-    nodes.push_back(
-        {"127.0.0.1", cluster.node(number).tcp_port(), cluster.node(number).http_port()});
+  const std::vector<BenchNode> nodes = bench_nodes(cluster);
   cluster.node(2).kill_hard();
   REQUIRE(cluster.node(1).cli({"put", "key", "value"}).exit_status == 0);
   const absl::Status status = await_replication(nodes);
@@ -367,10 +371,7 @@ TEST_CASE("bench: the wait for replication ends when any node fails") {
 
 TEST_CASE("bench: the wait for replication ends although other clients keep writing") {
   Cluster cluster(2);
-  std::vector<BenchNode> nodes;
-  for (const size_t number : {1, 2})
-    nodes.push_back(
-        {"127.0.0.1", cluster.node(number).tcp_port(), cluster.node(number).http_port()});
+  const std::vector<BenchNode> nodes = bench_nodes(cluster);
   std::atomic<int> writes = 0;
   const std::jthread writer([&](const std::stop_token& stop) {
     while (!stop.stop_requested()) {
