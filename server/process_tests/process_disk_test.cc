@@ -164,34 +164,6 @@ TEST_CASE("a node exits if its store is replaced by a copy") {
   CHECK_MESSAGE(node.log().contains("was deleted, moved or replaced"), node.log());
 }
 
-TEST_CASE("a node exits instead of acknowledging a write to a WAL that a copy has replaced") {
-  namespace fs = std::filesystem;
-  TempDir dir;
-  NodeProcess node(dir.path());
-  node.start();
-  REQUIRE(node.cli({"put", "k", "v"}).exit_status == 0);
-  for (const fs::path& file : fs::directory_iterator(dir.path() + "/store")) {
-    if (file.extension() != ".log") continue;
-    fs::copy(file, dir.path() + "/copy");
-    fs::rename(dir.path() + "/copy", file);
-  }
-  CHECK(node.cli({"put", "k", "lost"}).exit_status != 0);
-  CHECK(node.wait(30'000) == 74);
-  CHECK_MESSAGE(node.log().contains(".log was deleted, moved or replaced"), node.log());
-}
-
-TEST_CASE("a node that is stopped after the deletion of its WAL reports the loss") {
-  namespace fs = std::filesystem;
-  TempDir dir;
-  NodeProcess node(dir.path());
-  node.start();
-  for (const fs::path& file : fs::directory_iterator(dir.path() + "/store")) {
-    if (file.extension() == ".log") fs::remove(file);
-  }
-  node.signal(SIGTERM);
-  CHECK(node.wait(30'000) == 74);
-}
-
 TEST_CASE("other users cannot access a new data directory, or the store in an existing one") {
   namespace fs = std::filesystem;
   const auto is_private = [](const fs::path& path) {

@@ -1,5 +1,6 @@
 // Tests a node whose write-ahead log was corrupted while it was down: startup must fail instead of
-// silently losing writes. A write that was torn by a crash is not treated as corruption.
+// silently losing writes. A write that was torn by a crash is not treated as corruption. A running
+// node exits if its log is deleted or replaced.
 #include <fmt/format.h>
 
 #include <doctest/doctest.h>
@@ -116,6 +117,26 @@ TEST_CASE("after a clean shutdown, corruption of the last WAL record prevents st
   io::flip_bit(wal, find_offset(wal, "the value"), 0);
   check_start_fails(node, wal.string() + ": the record at byte ");
   CHECK(contains(node.log(), "the WAL was synced up to sequence number"));
+}
+
+TEST_CASE("a running node exits if its WAL is deleted or replaced") {
+  TempDir dir;
+  NodeProcess node(dir.path());
+  node.start();
+  REQUIRE(node.cli({"put", "k", "v"}).exit_status == 0);
+  const fs::path wal = latest_wal(node);
+  SUBCASE("while it is idle") { fs::remove(wal); }
+  SUBCASE("just before it is stopped") {
+    fs::remove(wal);
+    node.signal(SIGTERM);
+  }
+  SUBCASE("instead of acknowledging a write") {
+    fs::copy(wal, dir.path() + "/copy");
+    fs::rename(dir.path() + "/copy", wal);
+    CHECK(node.cli({"put", "k", "lost"}).exit_status != 0);
+  }
+  CHECK(node.wait(30'000) == 74);
+  CHECK_MESSAGE(contains(node.log(), ".log was deleted, moved or replaced"), node.log());
 }
 
 }  // namespace
