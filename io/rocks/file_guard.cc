@@ -2,40 +2,46 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <filesystem>
-#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 
 namespace vordb::io {
-namespace {
-
-// Returns 0 if the file is missing, and nullopt after any other error.
-std::optional<uint64_t> inode_of(const std::string& path) {
-  struct stat file{};
-  if (::stat(path.c_str(), &file) == 0) return file.st_ino;
-  return errno == ENOENT ? std::optional<uint64_t>(0) : std::nullopt;
-}
-
-}  // namespace
 
 class FileGuard::GuardedFile : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   GuardedFile(std::unique_ptr<FSWritableFile> file, FileGuard& guard, std::string name)
       : FSWritableFileOwnerWrapper(std::move(file)), guard_(guard), name_(std::move(name)) {}
 
+  rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
+                           rocksdb::IODebugContext* debug) override {
+    rocksdb::IOStatus status = target()->Append(data, options, debug);
+    if (status.ok()) written_bytes_ += data.size();
+    return status;
+  }
+
+  // RocksDB's POSIX files ignore the checksum too.
+  rocksdb::IOStatus Append(const rocksdb::Slice& data, const rocksdb::IOOptions& options,
+                           const rocksdb::DataVerificationInfo&,
+                           rocksdb::IODebugContext* debug) override {
+    return Append(data, options, debug);
+  }
+
   rocksdb::IOStatus Sync(const rocksdb::IOOptions& options,
                          rocksdb::IODebugContext* debug) override {
     rocksdb::IOStatus status = target()->Sync(options, debug);
-    if (status.ok()) guard_.check(name_);
+    if (status.ok()) guard_.record_sync_and_check(name_, written_bytes_);
     return status;
   }
 
  private:
   FileGuard& guard_;
   const std::string name_;
+  std::atomic<uint64_t> written_bytes_ = 0;  // in buffered mode, another thread syncs
 };
 
 FileGuard::FileGuard(const std::shared_ptr<rocksdb::FileSystem>& target,
@@ -48,10 +54,14 @@ rocksdb::IOStatus FileGuard::NewWritableFile(const std::string& path,
                                              rocksdb::IODebugContext* debug) {
   rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
   std::string name = std::filesystem::path(path).filename();
-  if (status.ok() && (name.ends_with(".log") || name.starts_with("MANIFEST-"))) {
-    track(path);
-    *file = std::make_unique<GuardedFile>(std::move(*file), *this, std::move(name));
-  }
+  if (!status.ok() || !(name.ends_with(".log") || name.starts_with("MANIFEST-"))) return status;
+  // Reopening sets O_APPEND. Without it, the next write to a truncated file would leave a hole and
+  // restore the expected size.
+  file->reset();
+  status = target()->ReopenWritableFile(path, options, file, debug);
+  if (!status.ok()) return status;
+  track(path);
+  *file = std::make_unique<GuardedFile>(std::move(*file), *this, std::move(name));
   return status;
 }
 
@@ -72,9 +82,11 @@ rocksdb::IOStatus FileGuard::DeleteFile(const std::string& path, const rocksdb::
 }
 
 void FileGuard::track(const std::string& path) {
-  const std::optional<uint64_t> inode = inode_of(path);
+  struct stat actual{};
+  // A file that is already missing gets inode 0, so its first check fails.
+  if (::stat(path.c_str(), &actual) != 0 && errno != ENOENT) return;
   const std::lock_guard lock(mutex_);
-  if (inode) files_[std::filesystem::path(path).filename()] = {path, *inode};
+  files_[std::filesystem::path(path).filename()] = {.path = path, .inode = actual.st_ino};
 }
 
 void FileGuard::check_all() {
@@ -82,17 +94,26 @@ void FileGuard::check_all() {
   for (const auto& [name, file] : files_) check_locked(file);
 }
 
-void FileGuard::check(const std::string& name) {
+void FileGuard::record_sync_and_check(const std::string& name, uint64_t written_bytes) {
   const std::lock_guard lock(mutex_);
-  if (const auto found = files_.find(name); found != files_.end()) check_locked(found->second);
+  const auto found = files_.find(name);
+  if (found == files_.end()) return;
+  found->second.written_bytes = std::max(found->second.written_bytes, written_bytes);
+  check_locked(found->second);
 }
 
-void FileGuard::check_locked(const Identity& file) const {
-  const std::optional<uint64_t> inode = inode_of(file.path);
-  if (!inode || (*inode != 0 && *inode == file.inode)) return;
+void FileGuard::check_locked(const TrackedFile& file) const {
+  struct stat actual{};
+  const bool exists = ::stat(file.path.c_str(), &actual) == 0;
+  if (!exists && errno != ENOENT) return;
+  const bool is_same_file = exists && actual.st_ino == file.inode;
+  if (is_same_file && std::cmp_greater_equal(actual.st_size, file.written_bytes)) return;
   on_lost_file_(absl::StrCat(
       file.path,
-      " was deleted, moved or replaced. If you still have the files, stop the node and move them "
+      is_same_file ? absl::StrCat(" was truncated or overwritten: it has ", actual.st_size, " of ",
+                                  file.written_bytes, " bytes")
+                   : " was deleted, moved or replaced",
+      ". If you still have the files, stop the node and move them "
       "back, in place of any new ones. Otherwise, start a member of a cluster with an empty data "
       "directory and seed_nodes, or restore a backup on a single node"));
 }

@@ -1,6 +1,6 @@
-// A RocksDB file system that detects when another process deletes, moves or replaces a WAL file,
-// the manifest or the lock file. Writes to such a file still succeed, so the node would acknowledge
-// data that it cannot recover.
+// A RocksDB file system that detects when another process deletes, moves, replaces or truncates a
+// WAL file, the manifest or the lock file. Writes to such a file still succeed, so the node would
+// acknowledge data that it cannot recover.
 #pragma once
 
 #include <cstdint>
@@ -37,19 +37,20 @@ class FileGuard : public rocksdb::FileSystemWrapper {
 
  private:
   class GuardedFile;
-  struct Identity {
+  struct TrackedFile {
     std::string path;
     uint64_t inode = 0;
+    uint64_t written_bytes = 0;  // as of the last sync
   };
 
   void track(const std::string& path);
-  void check(const std::string& name);
-  void check_locked(const Identity& file) const;
+  void record_sync_and_check(const std::string& name, uint64_t written_bytes);
+  void check_locked(const TrackedFile& file) const;
 
   const FatalErrorHandler on_lost_file_;
   std::mutex mutex_;  // held during a check, so that RocksDB cannot delete the file meanwhile
   // By file name, because RocksDB does not always spell the directory in the same way.
-  std::map<std::string, Identity> files_;
+  std::map<std::string, TrackedFile> files_;
 };
 
 }  // namespace vordb::io

@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 #include <filesystem>
+#include <fstream>
 
 #include "io/testing/files.h"
 
@@ -42,6 +43,31 @@ TEST_CASE("file guard: a lost file is reported, whether open or closed, until Ro
       guard.check_all();
       CHECK(reports == 2);
     }
+  }
+}
+
+TEST_CASE("file guard: a truncated file is reported, also if it has been written to since") {
+  for (const std::string name : {"000004.log", "MANIFEST-000005"}) {
+    CAPTURE(name);
+    const TempDir dir;
+    const std::string path = dir.path() + "/" + name;
+    std::ofstream(path) << "left by a crash";
+    int reports = 0;
+    FileGuard guard(rocksdb::FileSystem::Default(), [&](std::string_view) { ++reports; });
+    std::unique_ptr<rocksdb::FSWritableFile> file;
+    REQUIRE(guard.NewWritableFile(path, {}, &file, nullptr).ok());
+    REQUIRE(file->Append("first", {}, nullptr).ok());
+    REQUIRE(file->Append("second", {}, rocksdb::DataVerificationInfo{}, nullptr).ok());
+    REQUIRE(file->Sync({}, nullptr).ok());
+    CHECK(fs::file_size(path) == 11);
+    CHECK(reports == 0);
+
+    fs::resize_file(path, 10);
+    guard.check_all();
+    CHECK(reports == 1);
+    REQUIRE(file->Append("third", {}, nullptr).ok());
+    REQUIRE(file->Sync({}, nullptr).ok());
+    CHECK(reports == 2);
   }
 }
 

@@ -38,10 +38,11 @@ class HookedFileSystem : public rocksdb::FileSystemWrapper {
     return status;
   }
 
-  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
-                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
-                                    rocksdb::IODebugContext* debug) override {
-    rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
+  // FileGuard reopens each new WAL file.
+  rocksdb::IOStatus ReopenWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                       std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                       rocksdb::IODebugContext* debug) override {
+    rocksdb::IOStatus status = target()->ReopenWritableFile(path, options, file, debug);
     if (status.ok() && hooks_.before_wal_sync && path.ends_with(".log"))
       *file = std::make_unique<Wal>(std::move(*file), hooks_);
     return status;

@@ -1,6 +1,6 @@
 // Tests a node whose write-ahead log was corrupted while it was down: startup must fail instead of
 // silently losing writes. A write that was torn by a crash is not treated as corruption. A running
-// node exits if its log is deleted or replaced.
+// node exits if its log is deleted, replaced or truncated.
 #include <fmt/format.h>
 
 #include <doctest/doctest.h>
@@ -137,6 +137,28 @@ TEST_CASE("a running node exits if its WAL is deleted or replaced") {
   }
   CHECK(node.wait(30'000) == 74);
   CHECK_MESSAGE(contains(node.log(), ".log was deleted, moved or replaced"), node.log());
+}
+
+TEST_CASE("a running node exits if an older copy overwrites its WAL") {
+  TempDir dir;
+  NodeProcess node(dir.path() + "/data");
+  node.start();
+  REQUIRE(node.cli({"put", "a", "1"}).exit_status == 0);
+  const fs::path wal = latest_wal(node);
+  fs::copy(wal, dir.path() + "/older");
+  REQUIRE(node.cli({"put", "b", "2"}).exit_status == 0);
+  fs::copy(wal, dir.path() + "/complete");
+  fs::copy(dir.path() + "/older", wal, fs::copy_options::overwrite_existing);  // keeps the inode
+  SUBCASE("just before it is stopped") { node.signal(SIGTERM); }
+  SUBCASE("instead of acknowledging a write") {
+    CHECK(node.cli({"put", "c", "lost"}).exit_status != 0);
+  }
+  REQUIRE(node.wait(30'000) == 74);
+  CHECK_MESSAGE(contains(node.log(), ".log was truncated or overwritten"), node.log());
+
+  fs::rename(dir.path() + "/complete", wal);
+  node.start();
+  CHECK(get_status(node, "b") == 200);
 }
 
 }  // namespace
