@@ -94,6 +94,17 @@ void FileGuard::check_all() {
   for (const auto& [name, file] : files_) check_locked(file);
 }
 
+std::pair<std::string, uint64_t> FileGuard::synced_manifest() {
+  const std::lock_guard lock(mutex_);
+  std::pair<std::string, uint64_t> oldest;
+  for (const auto& [name, file] : files_) {
+    if (name.starts_with("MANIFEST-") &&
+        (oldest.first.empty() || is_older_file(name, oldest.first)))
+      oldest = {name, file.written_bytes};
+  }
+  return oldest;
+}
+
 void FileGuard::record_sync_and_check(const std::string& name, uint64_t written_bytes) {
   const std::lock_guard lock(mutex_);
   const auto found = files_.find(name);

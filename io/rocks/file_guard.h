@@ -10,10 +10,17 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "rocksdb/file_system.h"
 
 namespace vordb::io {
+
+// Compares the names of two RocksDB files of one kind by their numbers, which have 6 or more
+// digits.
+inline bool is_older_file(std::string_view a, std::string_view b) {
+  return std::pair(a.size(), a) < std::pair(b.size(), b);
+}
 
 class FileGuard : public rocksdb::FileSystemWrapper {
  public:
@@ -25,6 +32,10 @@ class FileGuard : public rocksdb::FileSystemWrapper {
   // Checks the files that RocksDB has created and not yet deleted. Each of them is also checked
   // before a sync of it returns. Thread-safe.
   void check_all();
+
+  // Returns the name of the manifest, and its synced length. During a rollover, which may still
+  // fail, that is the older file. Thread-safe.
+  std::pair<std::string, uint64_t> synced_manifest();
 
   const char* Name() const override { return "FileGuard"; }
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,

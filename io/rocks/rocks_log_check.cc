@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/string_view.h"
+#include "io/rocks/file_guard.h"
 #include "io/rocks/rocks_log_mark.h"
 #include "io/rocks/rocks_log_scan.h"
 #include "io/rocks/rocks_options.h"
@@ -126,6 +127,23 @@ uint64_t bytes_from(const Logs& logs, const WalCorruption& corruption) {
 }
 
 }  // namespace
+
+absl::Status check_manifest(const std::string& directory) {
+  const absl::StatusOr<LogMark> mark = read_log_mark(directory);
+  if (!mark.ok()) return absl::OkStatus();  // check_logs reports a corrupt mark
+  std::string name;
+  std::ifstream(directory + "/CURRENT") >> name;
+  const std::string path = directory + "/" + name;
+  std::error_code error;  // RocksDB reports a missing manifest
+  const uint64_t size = std::filesystem::file_size(path, error);
+  if (error) return absl::OkStatus();
+  if (is_older_file(name, mark->manifest))
+    return absl::DataLossError(
+        absl::StrCat(path, " is out of date: the store last used ", mark->manifest));
+  if (name != mark->manifest || size >= mark->manifest_bytes) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(path, " is truncated: it has ", size, " of ",
+                                          mark->manifest_bytes, " synced bytes"));
+}
 
 absl::StatusOr<uint64_t> oldest_needed_log(const RocksStoreOptions& options) {
   NoReplay no_replay;

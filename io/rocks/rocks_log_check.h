@@ -16,6 +16,10 @@
 
 namespace vordb::io {
 
+// Returns DataLoss if the manifest is older or shorter than the log mark records. RocksDB would
+// open an earlier state of the store, and delete all newer tables.
+absl::Status check_manifest(const std::string& directory);
+
 // Returns the number of the oldest WAL file that is not fully flushed to tables. Opens the store
 // read-only; it must not be open elsewhere. Returns DataLoss if the manifest or a file that it
 // lists is missing or corrupt, and Unavailable for other failures.

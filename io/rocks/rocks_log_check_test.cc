@@ -273,6 +273,47 @@ TEST_CASE("log check: after a clean shutdown, the mark covers the entire log") {
   CHECK(absl::IsDataLoss(opened.status()));
 }
 
+TEST_CASE("log check: a store does not open with a truncated manifest, and keeps its tables") {
+  TempDir temp;
+  const RocksStoreOptions options = small_store_options(temp.path());
+  {
+    const auto store = RocksStore::open(options, nullptr);
+    REQUIRE(store.ok());
+    REQUIRE((*store)->db().Put({}, (*store)->family(1), "k", "v").ok());
+    for (const Family family : {Family(0), Family(1)})
+      REQUIRE((*store)->db().Flush({}, (*store)->family(family)).ok());
+    REQUIRE((*store)->db().Flush({}).ok());
+  }
+  std::string manifest = temp.path() + "/" + read_file(temp.path() + "/CURRENT");
+  manifest.pop_back();  // the newline
+  const std::string complete = read_file(manifest);
+  for (size_t size = complete.size(); size-- > 0;) {
+    CAPTURE(size);
+    fs::resize_file(manifest, size);
+    const absl::Status status = RocksStore::open(options, nullptr).status();
+    REQUIRE(absl::IsDataLoss(status));
+    REQUIRE_MESSAGE(contains(text_of(status), manifest + " is truncated"), status);
+  }
+  std::ofstream(manifest, std::ios::binary) << complete;
+  const auto store = RocksStore::open(options, nullptr);
+  REQUIRE(store.ok());
+  std::string value;
+  CHECK((*store)->db().Get({}, (*store)->family(1), "k", &value).ok());
+}
+
+TEST_CASE("log check: a store does not open with the manifest of an earlier start") {
+  CrashedStore store(3);
+  const std::string current = store.directory() + "/CURRENT";
+  const std::string old_current = read_file(current);
+  const std::string manifest =
+      store.directory() + "/" + old_current.substr(0, old_current.size() - 1);
+  const std::string old_manifest = read_file(manifest);
+  store.open_with(3);
+  std::ofstream(current) << old_current;
+  std::ofstream(manifest, std::ios::binary) << old_manifest;
+  CHECK(contains(store.open_error(), manifest + " is out of date"));
+}
+
 TEST_CASE("log check: the mark follows the writes of a running store in both durability modes") {
   for (const bool buffered : {false, true}) {
     TempDir temp;

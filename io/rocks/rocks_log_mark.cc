@@ -11,6 +11,7 @@
 #include <fstream>
 #include <iterator>
 #include <memory>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -31,10 +32,10 @@ constexpr char kName[] = "/SYNCED";
 constexpr char kNewName[] = "/SYNCED.new";
 
 std::string to_text(const LogMark& mark) {
-  const std::string text =
-      absl::StrCat("synced 1\nlog ", mark.log_number, "\nbytes ", mark.synced_bytes, "\nsequence ",
-                   mark.sequence, "\ndurability ", mark.buffered ? "buffered" : "fsync", "\nboot ",
-                   mark.boot_id, "\n");
+  const std::string text = absl::StrCat(
+      "synced 1\nlog ", mark.log_number, "\nbytes ", mark.synced_bytes, "\nsequence ",
+      mark.sequence, "\ndurability ", mark.buffered ? "buffered" : "fsync", "\nboot ", mark.boot_id,
+      "\nmanifest ", mark.manifest, "\nmanifest_bytes ", mark.manifest_bytes, "\n");
   return absl::StrCat(text, "crc32c ", absl::StrFormat("%08x", crc32c(text)), "\n");
 }
 
@@ -51,6 +52,9 @@ std::optional<LogMark> from_text(const std::string& text) {
       return std::nullopt;
     if (field.first == "durability") mark.buffered = field.second == "buffered";
     if (field.first == "boot") mark.boot_id = std::string(field.second);
+    if (field.first == "manifest") mark.manifest = std::string(field.second);
+    if (field.first == "manifest_bytes" && !absl::SimpleAtoi(field.second, &mark.manifest_bytes))
+      return std::nullopt;
   }
   // Re-encoding must reproduce the input, which validates both the format and the checksum.
   return to_text(mark) == text ? std::optional(mark) : std::nullopt;
@@ -135,10 +139,11 @@ std::optional<LogMark> LogMarkWriter::current_end() const {
                  boot_id_};
 }
 
-void LogMarkWriter::write(const LogMark& mark) {
+void LogMarkWriter::write(LogMark mark) {
   const DiskWatchdog::Operation probe = watchdog_.track(DiskWatchdog::Kind::kProbe);
   // A mark must not be written into another store, or describe a replaced WAL.
   files_.check_all();
+  std::tie(mark.manifest, mark.manifest_bytes) = files_.synced_manifest();
   last_mark_ = mark;
   const absl::Status status = write_log_mark(directory_, mark);
   // Log only the first failure in a row, since every attempt fails on a full disk.

@@ -1,5 +1,5 @@
-// The log mark records how far the write-ahead log (WAL) is known to be synced, so that recovery
-// can distinguish a torn final write from the loss of synced data.
+// The log mark records how far the write-ahead log (WAL) and the manifest are known to be synced,
+// so that recovery can distinguish a torn final write from the loss of synced data.
 //
 // It is a small file next to the WAL. A background thread replaces it atomically, so commits never
 // wait for it.
@@ -32,6 +32,9 @@ struct LogMark {
   uint64_t sequence = 0;      // sequence number of the last synced write
   bool buffered = false;      // periodic sync mode: several records may be unsynced at once
   std::string boot_id;        // kernel boot ID; empty if unknown
+  // The manifest's file name and synced length. LogMarkWriter sets them.
+  std::string manifest = {};
+  uint64_t manifest_bytes = 0;
 
   bool operator==(const LogMark&) const = default;
 };
@@ -67,7 +70,7 @@ class LogMarkWriter {
   void publish(LogMark mark);
 
  private:
-  void write(const LogMark& mark);
+  void write(LogMark mark);
   void run();
 
   rocksdb::DB& db_;

@@ -201,6 +201,8 @@ absl::Status RocksStore::open_database() {
 absl::Status RocksStore::check_database() {
   // A WAL that another process is writing to would appear torn.
   if (is_store_locked(options_.directory)) return in_use_error();
+  if (const absl::Status status = check_manifest(options_.directory); !status.ok())
+    return corruption_error(std::string(status.message()));
   const absl::StatusOr<uint64_t> oldest = oldest_needed_log(options_);
   const std::string open_failure =
       absl::StrCat("the data directory ", options_.directory, ": ", oldest.status().message());
@@ -271,8 +273,7 @@ absl::Status RocksStore::create_missing_families() {
     if (absl::Status checked = check_format(format); !checked.ok()) return checked;
     if (families_->is_complete()) return absl::OkStatus();
     if (!families_->was_recreate_interrupted())
-      return absl::DataLossError(
-          absl::StrCat(options_.directory, " is missing some of its column families"));
+      return corruption_error(options_.directory + " is missing some of its column families");
   }
   if (status = families_->create_missing(); !status.ok()) return open_error(status);
   if (!is_new) return absl::OkStatus();
@@ -292,8 +293,7 @@ absl::Status RocksStore::check_format(const std::string& format) {
   uint32_t found_format = 0, count = 0;
   if (!status.ok() || !absl::SimpleAtoi(format, &found_format) ||
       !absl::SimpleAtoi(count_text, &count)) {
-    return absl::DataLossError(
-        absl::StrCat(options_.directory, ": the store's metadata is corrupt"));
+    return corruption_error(options_.directory + ": the store's metadata is corrupt");
   }
   if (found_format != kFormat) {
     return absl::FailedPreconditionError(
