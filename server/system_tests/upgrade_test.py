@@ -5,6 +5,7 @@ released/VERSION holds the data directories and a dump of each release. `upgrade
 them with the programs in BIN_DIR. The rolling upgrade needs the programs of the last release in OLD_BIN_DIR.
 """
 
+import contextlib
 import os
 import random
 import sys
@@ -77,15 +78,26 @@ class ReleasedDataTest(RedisTest):
         with tarfile.open(target / "dump.tar.xz", "w:xz") as archive:
             archive.add(self.directory / "backup.dump", "backup.dump")
 
+    def check_replica(self, node):
+        client = self.log_in(node)
+        client.call("READONLY")
+        self.assertTrue((found := contents(client)) == REDIS_KEYS, str(found)[:6000])
+        self.assertEqual([self.cli(*command, node=node).split() for command in
+                          (["get", "register"], ["members", "--bucket", "carts", "cart"], ["value", "visits"])],
+                         [["value"], ["tea"], ["3"]])
+
     def check_contents(self):
         self.cli("check", "--wait")
+        # With W = 1, the last writes may not have reached the second replica yet (H10).
+        deadline = time.monotonic() + 10
         for node in 0, 1:
-            client = self.log_in(node)
-            client.call("READONLY")
-            self.assertTrue(contents(client) == REDIS_KEYS, str(contents(client))[:6000])
-            self.assertEqual([self.cli(*command, node=node).split() for command in
-                              (["get", "register"], ["members", "--bucket", "carts", "cart"], ["value", "visits"])],
-                             [["value"], ["tea"], ["3"]])
+            while time.monotonic() < deadline:
+                with contextlib.suppress(AssertionError):
+                    self.check_replica(node)
+                    break
+                time.sleep(0.1)
+            else:
+                self.check_replica(node)
         self.assertEqual(self.log_in(1).call("INCR", "counter"), 13)
         self.assertEqual(self.log_in(0).call("DECR", "counter"), 12)
         self.cli("scrub", "start")
