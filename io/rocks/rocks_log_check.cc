@@ -126,6 +126,21 @@ uint64_t bytes_from(const Logs& logs, const WalCorruption& corruption) {
   return bytes - corruption.offset;
 }
 
+// Checks the first `bytes` of a manifest. Reads one block at a time, because it can reach 1 GiB.
+absl::Status check_fragments(const std::string& path, uint64_t bytes) {
+  std::ifstream in(path, std::ios::binary);
+  std::string block;
+  for (uint64_t at = 0; at < bytes; at += block.size()) {
+    block.resize(std::min<uint64_t>(kLogBlockBytes, bytes - at));
+    if (!in.read(block.data(), std::streamsize(block.size())))
+      return absl::UnavailableError("cannot read " + path);
+    if (const std::optional<size_t> offset = find_corrupt_fragment(block))
+      return absl::DataLossError(
+          absl::StrCat(path, " is corrupt at byte ", at + *offset, " of ", bytes, " synced bytes"));
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status check_manifest(const std::string& directory) {
@@ -140,9 +155,11 @@ absl::Status check_manifest(const std::string& directory) {
   if (is_older_file(name, mark->manifest))
     return absl::DataLossError(
         absl::StrCat(path, " is out of date: the store last used ", mark->manifest));
-  if (name != mark->manifest || size >= mark->manifest_bytes) return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat(path, " is truncated: it has ", size, " of ",
-                                          mark->manifest_bytes, " synced bytes"));
+  if (name != mark->manifest) return absl::OkStatus();
+  if (size < mark->manifest_bytes)
+    return absl::DataLossError(absl::StrCat(path, " is truncated: it has ", size, " of ",
+                                            mark->manifest_bytes, " synced bytes"));
+  return check_fragments(path, mark->manifest_bytes);
 }
 
 absl::StatusOr<uint64_t> oldest_needed_log(const RocksStoreOptions& options) {

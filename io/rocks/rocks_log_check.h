@@ -16,8 +16,9 @@
 
 namespace vordb::io {
 
-// Returns DataLoss if the manifest is older or shorter than the log mark records. RocksDB would
-// open an earlier state of the store, and delete all newer tables.
+// Returns DataLoss if the manifest is older than the log mark records, or its synced part is
+// truncated or corrupt. RocksDB can take that for a torn write, open an earlier state of the store,
+// and delete all newer tables. Returns Unavailable if the file cannot be read.
 absl::Status check_manifest(const std::string& directory);
 
 // Returns the number of the oldest WAL file that is not fully flushed to tables. Opens the store

@@ -273,7 +273,7 @@ TEST_CASE("log check: after a clean shutdown, the mark covers the entire log") {
   CHECK(absl::IsDataLoss(opened.status()));
 }
 
-TEST_CASE("log check: a store does not open with a truncated manifest, and keeps its tables") {
+TEST_CASE("log check: a store rejects a truncated or zeroed manifest, and keeps its tables") {
   TempDir temp;
   const RocksStoreOptions options = small_store_options(temp.path());
   {
@@ -293,6 +293,11 @@ TEST_CASE("log check: a store does not open with a truncated manifest, and keeps
     const absl::Status status = RocksStore::open(options, nullptr).status();
     REQUIRE(absl::IsDataLoss(status));
     REQUIRE_MESSAGE(contains(text_of(status), manifest + " is truncated"), status);
+    if (complete.find_first_not_of('\0', size) == std::string::npos) continue;
+    fs::resize_file(manifest, complete.size());
+    const absl::Status zeroed = RocksStore::open(options, nullptr).status();
+    REQUIRE_MESSAGE(absl::IsDataLoss(zeroed), zeroed);
+    REQUIRE_MESSAGE(contains(text_of(zeroed), manifest + " is corrupt at byte "), zeroed);
   }
   std::ofstream(manifest, std::ios::binary) << complete;
   const auto store = RocksStore::open(options, nullptr);

@@ -8,7 +8,6 @@
 namespace vordb::io {
 namespace {
 
-constexpr size_t kBlockBytes = 32768;
 constexpr size_t kHeaderBytes = 7;
 constexpr size_t kRecyclableHeaderBytes = 11;
 constexpr size_t kBatchHeaderBytes = 12;
@@ -60,8 +59,17 @@ class Scanner {
     if (in_record_) visitor_.on_corruption(begin_, "missing last fragment");
   }
 
+  std::optional<size_t> find_corrupt_fragment() const {
+    Fragment fragment;
+    for (size_t at = 0; at < log_.size() && at + kHeaderBytes <= kLogBlockBytes;
+         at = fragment.end) {
+      if (parse(at, &fragment)) return at;
+    }
+    return std::nullopt;
+  }
+
  private:
-  static size_t block_end(size_t at) { return (at / kBlockBytes + 1) * kBlockBytes; }
+  static size_t block_end(size_t at) { return (at / kLogBlockBytes + 1) * kLogBlockBytes; }
 
   // Parses the fragment at offset `at`. Returns null on success, or the reason why it is invalid.
   const char* parse(size_t at, Fragment* fragment) const {
@@ -136,6 +144,10 @@ class Scanner {
 
 void scan_log(std::string_view log, uint64_t number, const LogVisitor& visitor) {
   Scanner(log, number, visitor).run();
+}
+
+std::optional<size_t> find_corrupt_fragment(std::string_view block) {
+  return Scanner(block, 0, {}).find_corrupt_fragment();
 }
 
 uint32_t crc32c(std::string_view bytes) {

@@ -9,9 +9,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string_view>
 
 namespace vordb::io {
+
+inline constexpr size_t kLogBlockBytes = 32768;
 
 struct LogRecord {
   uint64_t offset = 0;
@@ -28,6 +31,10 @@ struct LogVisitor {
 
 // Visits the records in file order. `log` is the entire content of WAL file `number`.
 void scan_log(std::string_view log, uint64_t number, const LogVisitor& visitor);
+
+// Returns the offset of the first invalid fragment in one block, which may be the partial last
+// one. Also applies to a manifest, which has the same blocks and fragments.
+std::optional<size_t> find_corrupt_fragment(std::string_view block);
 
 // CRC-32C, as RocksDB computes it before masking.
 uint32_t crc32c(std::string_view bytes);

@@ -100,6 +100,20 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("log scan: each block is checked on its own, whatever its padding") {
+  // The first record ends at each offset near the end of the block.
+  for (size_t size = kLogBlockBytes - 65; size <= kLogBlockBytes - 20; ++size) {
+    CAPTURE(size);
+    const WrittenLog log = write_log({size, 40000});
+    for (size_t at = 0; at < log.bytes.size(); at += kLogBlockBytes) {
+      std::string block = log.bytes.substr(at, kLogBlockBytes);
+      CHECK_FALSE(find_corrupt_fragment(block));
+      block.replace(0, 7, 7, '\0');
+      CHECK(find_corrupt_fragment(block) == std::optional<size_t>(0));
+    }
+  }
+}
+
 TEST_CASE("log scan: stale records in a recycled file are not accepted") {
   const WrittenLog log = write_log(kSmall, true);
   const Scan found = scan(log.bytes, log.number + 1);

@@ -202,7 +202,7 @@ absl::Status RocksStore::check_database() {
   // A WAL that another process is writing to would appear torn.
   if (is_store_locked(options_.directory)) return in_use_error();
   if (const absl::Status status = check_manifest(options_.directory); !status.ok())
-    return corruption_error(std::string(status.message()));
+    return absl::IsDataLoss(status) ? corruption_error(std::string(status.message())) : status;
   const absl::StatusOr<uint64_t> oldest = oldest_needed_log(options_);
   const std::string open_failure =
       absl::StrCat("the data directory ", options_.directory, ": ", oldest.status().message());
