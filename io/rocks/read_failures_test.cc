@@ -254,19 +254,24 @@ TEST_CASE("rocks: a compaction loses nothing, with corruption or EIO in any bloc
   }
   REQUIRE(tables.size() == 3 * kTablesPerLevel);
   TempDir backup;
-  int failures = 0;
+  const auto compaction_fails = [&](const Block& block, Fault fault) {
+    store.save_or_restore(backup.path() + "/copy");
+    store.inject(block, fault, kPermanent);
+    const bool failed =
+        !store.store().db().CompactFiles({}, store.store().family(kFamily), tables, 3).ok();
+    store.heal();
+    REQUIRE(store.check_scan(0, kKeys).ok());
+    return failed;
+  };
+  int needed_blocks = 0;
   for (const Block& block : store.blocks()) {
     INFO(block.path, " at ", block.offset);
-    for (const Fault fault : {Fault::kCorruption, Fault::kIoError}) {
-      store.save_or_restore(backup.path() + "/copy");
-      store.inject(block, fault, kPermanent);
-      failures +=
-          !store.store().db().CompactFiles({}, store.store().family(kFamily), tables, 3).ok();
-      store.heal();
-      REQUIRE(store.check_scan(0, kKeys).ok());
-    }
+    const bool is_needed = compaction_fails(block, Fault::kCorruption);
+    needed_blocks += is_needed;
+    // EIO in another block may fail the compaction too, depending on how far RocksDB reads ahead.
+    CHECK((compaction_fails(block, Fault::kIoError) || !is_needed));
   }
-  CHECK(failures >= 80);
+  CHECK(needed_blocks >= 33);
 }
 
 TEST_CASE("rocks: blob garbage collection loses nothing, with corruption or EIO in a blob") {
