@@ -43,9 +43,17 @@ std::vector<ClientRequest> AdmissionQueue::take_expired(uint64_t now_us) {
   return expired;
 }
 
+// Under overload, one pass through the queue takes all the time that a request may wait. A second
+// one would shed every request that underestimates its size, such as a write over a larger value.
+void ByteBudget::enqueue(uint64_t op, uint64_t bytes, uint64_t limit, bool is_upgrade) {
+  queue_.insert(is_upgrade ? queue_.begin() + upgrades_++ : queue_.end(), {op, bytes});
+  limit_ = limit;
+}
+
 ByteBudget::Reservation ByteBudget::grant() {
   const Reservation granted = queue_.front();
   queue_.pop_front();
+  if (upgrades_ > 0) --upgrades_;
   reserved_ += granted.bytes;
   return granted;
 }

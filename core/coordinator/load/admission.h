@@ -100,14 +100,13 @@ class ByteBudget {
   };
 
   // Queues a reservation of `bytes` for operation `op`, and sets the size of the budget to `limit`.
-  void enqueue(uint64_t op, uint64_t bytes, uint64_t limit) {
-    queue_.push_back({op, bytes});
-    limit_ = limit;
-  }
+  // An upgrade replaces a granted reservation that was too small, and precedes all but the earlier
+  // upgrades.
+  void enqueue(uint64_t op, uint64_t bytes, uint64_t limit, bool is_upgrade);
   bool can_grant() const {
     return !queue_.empty() && (reserved_ == 0 || reserved_ + queue_.front().bytes <= limit_);
   }
-  // Grants the oldest reservation. Requires can_grant().
+  // Grants the next reservation. Requires can_grant().
   Reservation grant();
   void release(uint64_t bytes) {
     VORDB_ASSERT(bytes <= reserved_, "only reserved bytes may be released (I8)");
@@ -117,9 +116,10 @@ class ByteBudget {
 
  private:
   std::deque<Reservation> queue_;
+  uint32_t upgrades_ = 0;  // the number of upgrades, which are at the front of `queue_`
   uint64_t reserved_ = 0;
   uint64_t limit_ = 0;
-  VORDB_FIELDS(ByteBudget, queue_, reserved_, limit_)
+  VORDB_FIELDS(ByteBudget, queue_, upgrades_, reserved_, limit_)
 };
 
 // The messages of two rejections: for overload, and for a mutation that would miss writes that its

@@ -193,6 +193,26 @@ TEST_CASE("byte budget: large reads run one at a time, and the excess is shed") 
   CHECK(harness.unfinished_requests() == 2);  // the small write and the next large read
 }
 
+// At the end of the queue, it would be shed whenever the node is overloaded.
+TEST_CASE("byte budget: a request whose reservation is too small keeps its place in the queue") {
+  Harness harness(512);
+  harness.options().max_bytes_in_flight = 1000;
+  const auto put = [&](const char* bucket, size_t bytes) {
+    ClientRequest request = harness.request(Operation::kPut, bucket);
+    request.value.assign(bytes, 'x');
+    harness.submit(request);
+  };
+  put("lww 2,2", 400);  // reads the previous value first
+  put("lww 1,1", 600);
+  REQUIRE(harness.count<KeyMutation>() == 0);
+  KeyReadReply size_only = harness.read_reply(harness.take<KeyRead>(1), 1);
+  size_only.required_bytes = 800;
+  harness.drop_all();
+  harness.deliver(size_only);
+  CHECK(harness.count<KeyMutation>() == 0);
+  CHECK(harness.take<KeyRead>(1).max_bytes >= 800);
+}
+
 TEST_CASE("byte budget: reads stop waiting once the values of their bucket are known to be small") {
   Harness harness(512);
   harness.knobs = kDefaultKnobs;  // enables the slow start of reads, which the harness disables

@@ -18,11 +18,12 @@ bool is_exclusive_transfer(const RequestState& pending, const Turn& turn) {
 }  // namespace
 
 void TransferControl::enqueue(OpId op, RequestState& pending, uint64_t bytes, const Turn& turn) {
+  const bool is_upgrade = pending.reserved_bytes != 0;
   release(pending);
   pending.awaits_bytes = true;
   pending.transfer_bytes = 0;
   // The margin lets the data grow in the meantime.
-  budget_.enqueue(op, bytes + bytes / 8, shard_byte_budget(turn));
+  budget_.enqueue(op, bytes + bytes / 8, shard_byte_budget(turn), is_upgrade);
 }
 
 void TransferControl::begin_transfer(RequestState& pending, uint64_t bytes, const Turn& turn) {

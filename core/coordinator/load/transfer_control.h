@@ -21,7 +21,7 @@ class TransferControl {
   // Queues a reservation of about `bytes` for the request, in place of the one that it holds.
   void enqueue(OpId op, RequestState& pending, uint64_t bytes, const Turn& turn);
   bool can_grant() const { return budget_.can_grant(); }
-  // Grants the oldest reservation. The caller passes it to begin_transfer() or cancel().
+  // Grants the next reservation. The caller passes it to begin_transfer() or cancel().
   ByteBudget::Reservation grant() { return budget_.grant(); }
   // Assigns the granted bytes to the request, and starts timing its transfer.
   static void begin_transfer(RequestState& pending, uint64_t bytes, const Turn& turn);
