@@ -51,7 +51,8 @@ class CrashedStore {
     restore();
   }
 
-  std::string directory() const { return temp_.path() + "/store"; }
+  // The name must not be mistaken for a part of RocksDB's error messages.
+  std::string directory() const { return temp_.path() + "/WAL"; }
   std::string log() const { return directory() + name; }
   void restore() {
     fs::remove_all(directory());

@@ -8,9 +8,9 @@
 #include <optional>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "core/base/assert.h"
 #include "core/storage/free_space.h"
@@ -207,7 +207,8 @@ absl::Status RocksStore::check_database() {
   const std::string open_failure =
       absl::StrCat("the data directory ", options_.directory, ": ", oldest.status().message());
   // Only the text tells the loss of a WAL file from that of a table or the manifest.
-  if (absl::IsDataLoss(oldest.status()) && !absl::StrContains(oldest.status().message(), "WAL"))
+  if (absl::IsDataLoss(oldest.status()) &&
+      !absl::StrReplaceAll(oldest.status().message(), {{options_.directory, ""}}).contains("WAL"))
     return corruption_error(open_failure);
   const absl::StatusOr<std::string> discarded =
       oldest.ok() ? check_logs(options_.directory, *oldest, options_.buffered)
