@@ -42,4 +42,4 @@ time.sleep(3)  # The replicas catch up.
 db = redis.from_url(URLS[2], client_name="audit", decode_responses=True)
 lost = [number for number, item in orders if db.get(f"order:{number}") != item]
 print(f"{len(orders)} orders confirmed, {len(lost)} lost")
-sys.exit(1 if lost else 0)
+sys.exit(1 if lost or not orders else 0)
