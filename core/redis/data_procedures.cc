@@ -1,5 +1,6 @@
 // Commands on several keys, and commands that are too large for one request. None is atomic.
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -244,11 +245,31 @@ Task sample_distinct(Job& job, Arguments args, uint64_t count) {
   }
 }
 
-Task set_all(Job& job, Arguments args, CombinedReply* result) {
+// Creates the keys of MSETNX with SETNX, because another client may have created one since they
+// were checked. The smallest key goes first and alone, so that of two commands on the same keys,
+// one has no effect.
+Task create_all(Job& job, Arguments args) {
+  std::map<std::string_view, std::string_view> last_values;
+  for (size_t i = 1; i < args.size(); i += 2) {
+    last_values[args[i]] = args[i + 1];
+    job.slice.charge_item(args[i]);
+    if (job.slice.is_spent()) co_await job.yield();
+  }
+  const std::vector<std::pair<std::string_view, std::string_view>> pairs(last_values.begin(),
+                                                                         last_values.end());
   const auto make = [&](size_t i) {
-    return job.request({"set", args[2 * i + 1], args[2 * i + 2]});
+    return job.request({"setnx", pairs[i].first, pairs[i].second});
   };
-  co_await job.send_all(args.size() / 2, make, result->taker());
+  const auto make_later = [&](size_t i) { return make(i + 1); };
+  CombinedReply created(job);
+  co_await job.send_all(1, make, created.taker());
+  if (created.total() == 0) co_return created.write();
+  co_await job.send_all(pairs.size() - 1, make_later, created.taker());
+  if (created.has_failed()) co_return created.write();
+  if (std::cmp_equal(created.total(), pairs.size())) co_return job.out().integer(1);
+  job.out().error(
+      "UNCERTAIN the command was applied only in part: another client has created one of its keys "
+      "meanwhile; check the keys");
 }
 
 }  // namespace
@@ -281,19 +302,21 @@ Task mget(Job& job, Arguments args) {
 Task mset(Job& job, Arguments args) {
   if (args.size() % 2 == 0) co_return job.out().error(arity_error(*find_command(args[0])));
   CombinedReply result(job);
-  co_await set_all(job, args, &result);
+  const auto make = [&](size_t i) {
+    return job.request({"set", args[2 * i + 1], args[2 * i + 2]});
+  };
+  co_await job.send_all(args.size() / 2, make, result.taker());
   result.write();
 }
 
 Task msetnx(Job& job, Arguments args) {
   if (args.size() % 2 == 0) co_return job.out().error(arity_error(*find_command(args[0])));
-  CombinedReply existing(job), written(job);
+  CombinedReply existing(job);
   const auto make = [&](size_t i) { return job.request({"exists", args[2 * i + 1]}); };
   co_await job.send_all(args.size() / 2, make, existing.taker());
   if (existing.has_failed()) co_return existing.write();
   if (existing.total() > 0) co_return job.out().integer(0);
-  co_await set_all(job, args, &written);
-  written.has_failed() ? written.write() : job.out().integer(1);
+  co_await create_all(job, args);
 }
 
 Task in_chunks(Job& job, Arguments args) {

@@ -62,7 +62,9 @@ constexpr Command kCommands[] = {
     {"mset", -3, kAdd, kString, kKeyPairs, kBlindWrite, on_key::mset, procedure::mset,
      "key value [key value ...]", "Sets several strings. Not atomic across keys."},
     {"msetnx", -3, kRead | kAdd, kString, kKeyPairs, kHeader, on_key::mset, procedure::msetnx,
-     "key value [key value ...]", "Sets several strings if none of the keys exists."},
+     "key value [key value ...]",
+     "Sets several strings if none of the keys exists. Never overwrites a key, but a race with "
+     "another client can leave it applied in part, with UNCERTAIN."},
     {"strlen", 2, kRead, kString, kOneKey, kHeader, on_key::strlen, nullptr, "key",
      "Returns the length of a string in bytes."},
     {"append", 3, kRead | kAdd, kString, kOneKey, kHeader, on_key::append, nullptr, "key value",
