@@ -18,45 +18,61 @@ std::string without_effect(std::string_view source) {
 
 constexpr int kRenameAttempts = 8;
 
-// Reads a key as {digest, expiration time, the command that creates it, its arguments...}. With a
-// digest as its argument, it instead deletes the key if that is unchanged. The digest covers
-// the key's instance, or two crossed renames of equal values would each delete their source.
-constexpr std::string_view kSourceScript = R"(
+// The start of both scripts. read() returns 'absent', 'large', or {digest, expiration time, the
+// command that creates the key, its arguments...}. A digest is a hash of the contents, of 40
+// characters, followed by the key's identity. That covers its instance, or two crossed renames of
+// equal values would each delete their source.
+constexpr std::string_view kKeyFunctions = R"(
 local key = KEYS[1]
-local kind = redis.call('type', key).ok
-if kind == 'none' then return 'absent' end
-local reply = {'', string.format('%d', redis.call('pexpiretime', key)), 'set'}
-local types = {set = {'scard', 'sadd', 'smembers'}, hash = {'hlen', 'hset', 'hgetall'},
-  list = {'llen', 'rpush', 'lrange', 0, -1}, zset = {'zcard', 'zadd', 'zrange', 0, -1, 'withscores'}}
-local data
-if kind == 'string' then
-  data = {redis.call('get', key)}
-elseif redis.call(types[kind][1], key) > 1000 then
-  return 'large'
-else
-  reply[3] = types[kind][2]
-  data = redis.call(types[kind][3], key, unpack(types[kind], 4))
-  for i = 1, kind == 'zset' and #data or 0, 2 do data[i], data[i + 1] = data[i + 1], data[i] end
+local function expiry() return string.format('%d', redis.call('pexpiretime', key)) end
+local function identity()
+  return expiry() .. redis.call('type', key).ok .. redis.call('key-instance')
 end
-local hashes = {reply[2], kind .. redis.call('key-instance')}
-for i, item in ipairs(data) do
-  reply[i + 3] = item
-  hashes[i + 2] = redis.sha1hex(item)
-end
-reply[1] = redis.sha1hex(table.concat(hashes))
-if not ARGV[1] then return reply end
+local function read()
+  local kind = redis.call('type', key).ok
+  if kind == 'none' then return 'absent' end
+  local reply = {'', expiry(), 'set'}
+  local types = {set = {'scard', 'sadd', 'smembers'}, hash = {'hlen', 'hset', 'hgetall'},
+    list = {'llen', 'rpush', 'lrange', 0, -1}, zset = {'zcard', 'zadd', 'zrange', 0, -1, 'withscores'}}
+  local data
+  if kind == 'string' then
+    data = {redis.call('get', key)}
+  elseif redis.call(types[kind][1], key) > 1000 then
+    return 'large'
+  else
+    reply[3] = types[kind][2]
+    data = redis.call(types[kind][3], key, unpack(types[kind], 4))
+    for i = 1, kind == 'zset' and #data or 0, 2 do data[i], data[i + 1] = data[i + 1], data[i] end
+  end
+  local hashes = {}
+  for i, item in ipairs(data) do
+    reply[i + 3] = item
+    hashes[i] = redis.sha1hex(item)
+  end
+  reply[1] = redis.sha1hex(table.concat(hashes)) .. identity()
+  return reply
+end)";
+
+// Reads a key. With a digest as its argument, it instead deletes the key if that is unchanged.
+constexpr std::string_view kSourceScript = R"(
+local reply = read()
+if not ARGV[1] or type(reply) == 'string' then return reply end
 if ARGV[1] ~= reply[1] then return 'changed' end
 redis.call('del', key)
 return 'deleted')";
 
-// Replaces a key. The arguments are 'nx' or '', and the reply of kSourceScript after its digest.
+// Replaces a key, and returns its new digest. The first argument is a condition: '', 'nx', or the
+// digest that the key must have. The reply of kSourceScript follows.
 constexpr std::string_view kTargetScript = R"(
-local key = KEYS[1]
-if ARGV[1] == 'nx' and redis.call('exists', key) == 1 then return 'exists' end
-if ARGV[3] ~= 'set' then redis.call('del', key) end
-redis.call(ARGV[3], key, unpack(ARGV, 4))
-if ARGV[2] ~= '-1' then redis.call('pexpireat', key, ARGV[2]) end
-return 'written')";
+if ARGV[1] == 'nx' then
+  if redis.call('exists', key) == 1 then return 'exists' end
+elseif ARGV[1] ~= '' and ARGV[1] ~= read()[1] then
+  return 'changed'
+end
+if ARGV[4] ~= 'set' then redis.call('del', key) end
+redis.call(ARGV[4], key, unpack(ARGV, 5))
+if ARGV[3] ~= '-1' then redis.call('pexpireat', key, ARGV[3]) end
+return string.sub(ARGV[2], 1, 40) .. identity())";
 
 constexpr std::string_view kRenameLimitError =
     "ERR RENAME had no effect, because both the old and the new key may have at most 1,000 members "
@@ -136,11 +152,14 @@ Task script_kill(Job& job, Arguments) {
 Task rename(Job& job, Arguments args) {
   const bool is_nx = matches_keyword(args[0], "renamenx");
   const auto reply = [&](int renamed) { is_nx ? job.out().integer(renamed) : job.out().ok(); };
+  const std::string source_script = concat({kKeyFunctions, kSourceScript});
+  const std::string target_script = concat({kKeyFunctions, kTargetScript});
+  std::string target_condition = is_nx ? "nx" : "";
   for (int attempt = 0; attempt < kRenameAttempts; ++attempt) {
     const auto fail = [&](const std::string& error) {
       attempt == 0 ? job.out().raw(error) : report_partial_rename(job, "the old key has changed");
     };
-    ArgumentList on_source{"eval", kSourceScript, "1", args[1]};
+    ArgumentList on_source{"eval", source_script, "1", args[1]};
     RenameStep source, target, deletion;
     co_await run_rename_script(job, on_source, &source);
     if (source.is("absent")) co_return fail(encode_error("ERR no such key"));
@@ -152,12 +171,15 @@ Task rename(Job& job, Arguments args) {
     if (constexpr size_t kLimit = types::kMaxCollectionKeyBytes;
         value[2] != "set" && args[2].size() > kLimit)
       co_return fail(encode_error(oversize_error(kCollectionKeyName, args[2].size(), kLimit)));
-    // The target of a repetition is this command's own.
-    ArgumentList on_target{"eval", kTargetScript, "1", args[2], is_nx && attempt == 0 ? "nx" : ""};
-    on_target.insert(on_target.end(), value.begin() + 1, value.end());
+    ArgumentList on_target{"eval", target_script, "1", args[2], target_condition};
+    on_target.insert(on_target.end(), value.begin(), value.end());
     co_await run_rename_script(job, on_target, &target);
     if (target.is("exists")) co_return reply(0);
+    if (target.is("changed")) co_return report_partial_rename(job, "both keys have changed");
     if (target.has_failed()) co_return fail(target.error());
+    // A repetition may replace only this command's own copy, and no other client's write.
+    std::string_view target_digest = target.reply.value;
+    target_condition = take_bulk(target_digest);
     on_source.push_back(value[0]);
     co_await run_rename_script(job, on_source, &deletion);
     if (deletion.has_failed()) co_return report_partial_rename(job, "the old key may still exist");
