@@ -107,6 +107,34 @@ TEST_CASE("O7: an insertion between two pages does not displace the end of a who
   CHECK_FALSE(read_in_two_pages("RPUSH k", linsert, "LRANGE k 0 29").contains("element39"));
 }
 
+TEST_CASE("O7: a push between two pages of a trim survives if it would both before and after it") {
+  const auto trim_around = [](const std::string& indexes, const std::string& push) {
+    Sites c("a");
+    c.create_database();
+    for (int i = 0; i < 3; ++i) {
+      std::string fill = "RPUSH k";
+      for (int element = 0; element < 1000; ++element) fill += " old";
+      c.redis(0, fill);
+    }
+    ClientRequest request = Sites::redis_request("LTRIM k " + indexes);
+    const std::string command = request.value;
+    std::string progress = encode_inline_commands("resume");
+    for (int page = 0; !progress.empty(); ++page) {
+      if (page == 1) REQUIRE(c.redis(0, push + " k new") == ":2001\r\n");
+      request.value = progress + command;
+      progress = c.run(0, request).value.substr(std::string_view("+OK\r\n").size());
+    }
+    return c.redis(0, "LRANGE k 0 -1");
+  };
+  const std::string kept = "*1\r\n$3\r\nnew\r\n";
+  CHECK(trim_around("3000 -1", "RPUSH") == kept);
+  CHECK(trim_around("3000 5000", "RPUSH") == kept);
+  CHECK(trim_around("0 -3001", "LPUSH") == kept);
+  CHECK(trim_around("-5000 -3001", "LPUSH") == kept);
+  for (const char* indexes : {"1 0", "-1 -2", "-5 2"})
+    CHECK(trim_around(indexes, "RPUSH") == "*0\r\n");
+}
+
 TEST_CASE("listing: large values shorten the pages, and are read about once") {
   constexpr size_t kValues = 120;
   Sites c("aaa");

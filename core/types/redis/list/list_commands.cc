@@ -173,14 +173,21 @@ void ltrim(KeyCall& call) {
   RangeContext& ranges = *call.context.ranges;
   int64_t start = ranges.resumed ? int64_t(ranges.resumed->visited) : call.integer(2).value_or(0);
   int64_t stop = ranges.resumed ? int64_t(ranges.resumed->matched) : call.integer(3).value_or(0);
-  const IndexRange kept(start, stop, call.key.size());
+  IndexRange kept(start, stop, call.key.size());
+  // Other empty ranges, such as N to -1 of N elements, can keep what is pushed between two pages.
+  const bool stays_empty =
+      kept.length == 0 && ((start < 0) == (stop < 0) ? start > stop : start < 0);
+  if (kept.length == 0 && !stays_empty) {
+    kept.before = start < 0 ? 0 : std::min(uint64_t(start), call.key.size());
+    kept.after = call.key.size() - kept.before;
+  }
   const auto right = int64_t(remove_from_end(call, /*is_reverse=*/true, kept.after));
   const auto left =
       ranges.paused ? 0 : int64_t(remove_from_end(call, /*is_reverse=*/false, kept.before));
   call.out.ok();
   if (!ranges.paused) return;
-  start = kept.length == 0 ? 1 : start < 0 ? start + right : start - left;
-  stop = kept.length == 0 ? 0 : stop < 0 ? stop + right : stop - left;
+  start = stays_empty ? 1 : start < 0 ? start + right : start - left;
+  stop = stays_empty ? 0 : stop < 0 ? stop + right : stop - left;
   ranges.paused = {.visited = uint64_t(start), .matched = uint64_t(stop)};
 }
 
