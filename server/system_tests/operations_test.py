@@ -245,6 +245,7 @@ class OperationsTest(RedisTest):
         wait_until("the node no longer accepts clients", lambda: not is_listening(node.redis_port))
         time.sleep(0.2)
         self.assertEqual(node.request("GET", "/readyz?draining_status=404").status, 404)
+        self.assertEqual(node.request("GET", "/healthz").status, 200)
         response = node.request("PUT", "/kv/late", {"value": "v"})
         self.assertEqual((response.status, response.json()["outcome"]), (503, "rejected"))
         with socket.create_connection(("127.0.0.1", node.http_port)):  # must not delay the exit

@@ -241,7 +241,8 @@ void HttpConnection::handle_request() {
   pending.count_in_metrics = routed.count_in_metrics;
   if (pending.user == kNoUser && (routed.data || routed.count_in_metrics))
     routed.response = to_http(login_.reject_unauthenticated(to_string(pending.echo.operation)));
-  if (serves_only_probes() && routed.admin != AdminCall::kReadiness &&
+  // An immediate response, such as that of /healthz, needs nothing from the stopping node.
+  if (serves_only_probes() && !routed.response && routed.admin != AdminCall::kReadiness &&
       routed.admin != AdminCall::kHealthProbe) {
     routed.response = to_http(shutting_down_error());
   }
