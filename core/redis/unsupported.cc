@@ -40,6 +40,11 @@ std::string unsupported_feature(std::string_view command, std::string_view error
   if (error.contains("invalid bulk length: the command exceeds")) return "oversized commands";
   if (error.starts_with("-EXECABORT the transaction on one key is too large"))
     return "oversized transactions";
+  if (error.starts_with("-ERR RENAME had no effect")) return "rename of a large key";
+  for (const std::string_view library : {"cmsgpack", "struct"}) {
+    if (error.contains(concat({"nonexistent global variable '", library, "'"})))
+      return concat({library, " in a script"});
+  }
   if (error.contains(kNoNotificationsReason)) return "keyspace notifications";
   return {};
 }

@@ -136,6 +136,14 @@ class CommandTest(RedisTest):
         self.assertRegex(client.call("INFO", "commandstats"),
                          rb"(?s)cmdstat_get:calls=1,[^\r]*,rejected_calls=1,failed_calls=0.*cmdstat_client\|setname:calls=1,")
         self.assertIn(b"errorstat_ERR:count=11\r\n", client.call("INFO"))
+        client.pipeline([["EVAL", "return cmsgpack.pack(1)", 0], ["SADD", "large", *range(1001)], ["RENAME", "large", "new"]])
+        for name in ("cmsgpack in a script", "rename of a large key"):
+            self.assertEqual(node.metric("vordb_redis_unsupported_total", f'"{name}"'), 1, name)
+
+    def test_a_read_only_script_counts_as_a_read(self):
+        (node,) = self.start_cluster(1)
+        self.connect(node.redis_port).call("EVAL_RO", "return redis.call('GET', KEYS[1])", 1, "k")
+        self.assertEqual(node.metric("vordb_request_count_total", '"redis_read"'), 1)
 
     def test_an_expensive_pattern_is_rejected(self):
         (node,) = self.start_cluster(1)

@@ -355,7 +355,7 @@ void RedisConnection::record_reply(const RedisCommand& pending, std::string_view
   }
   const bool reads = command->flags == redis::Command::kReads;
   const Operation operation = command->has(redis::Command::kWrites) ? Operation::kRedisWrite
-                              : reads                               ? Operation::kRedisRead
+                              : reads || command->on_key            ? Operation::kRedisRead
                                                                     : Operation::kPing;
   const RequestStatus status = status_of_reply(reply);
   if (reads && status == RequestStatus::kNotFound) record_.misses.add(1);
