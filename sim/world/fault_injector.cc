@@ -254,6 +254,7 @@ void FaultInjector::end(FaultKind kind, uint32_t machine, uint64_t now_us) {
     network_fault_end_us_ = now_us;
     if (!is_network_fault(kind)) return host_.trace_fault(kind, "the cut has ended", 0);
   } else {
+    if (now_us < machine_faults_[machine].no_space_until_us) return;
     machine_faults_[machine].no_space.end(now_us);
     host_.machine(machine).disk().set_space(SimDiskImage::SpaceLevel::kSufficient);
   }
@@ -313,9 +314,11 @@ void FaultInjector::stall_disk(uint32_t machine, uint64_t now_us, uint64_t durat
                     duration_us);
 }
 
-void FaultInjector::fill_disk(uint32_t machine, SimDiskImage::SpaceLevel level,
+void FaultInjector::fill_disk(uint32_t machine, SimDiskImage::SpaceLevel level, uint64_t now_us,
                               uint64_t duration_us) {
-  machine_faults_[machine].no_space.is_active = true;
+  MachineFaults& faults = machine_faults_[machine];
+  faults.no_space.is_active = true;
+  faults.no_space_until_us = std::max(faults.no_space_until_us, now_us + duration_us);
   host_.machine(machine).disk().set_space(level);
   const std::string left = level == SimDiskImage::SpaceLevel::kFull ? "the disk is full"
                            : level == SimDiskImage::SpaceLevel::kBelowReserve
@@ -413,7 +416,7 @@ void FaultInjector::inject(FaultKind kind, uint32_t machine, uint64_t now_us) {
                        full     ? Level::kFull
                        : little ? Level::kBelowHalfReserve
                                 : Level::kBelowReserve,
-                       duration_us);
+                       now_us, duration_us);
     }
     case FaultKind::kSyncFailure:
       node.disk().fail_next_write();

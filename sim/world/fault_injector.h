@@ -67,7 +67,8 @@ class FaultInjector {
   // ---- Faults that a scenario's scripted steps can also inject.
   void pause(uint32_t machine, uint64_t now_us, uint64_t duration_us);
   void stall_disk(uint32_t machine, uint64_t now_us, uint64_t duration_us);
-  void fill_disk(uint32_t machine, SimDiskImage::SpaceLevel level, uint64_t duration_us);
+  void fill_disk(uint32_t machine, SimDiskImage::SpaceLevel level, uint64_t now_us,
+                 uint64_t duration_us);
   // Sets the difference between the machine's wall clock and true time.
   void set_clock(uint32_t machine, int64_t offset_ms);
   // Cuts `machines` off from `others`, or from all other machines if that is empty, until
@@ -128,6 +129,7 @@ class FaultInjector {
   // The persistent effects of faults on one machine.
   struct MachineFaults {
     ActiveFault no_space;
+    uint64_t no_space_until_us = 0;  // the latest end among overlapping faults
     ActiveFault corruption;
     int64_t clock_offset_ms = 0;
   };

@@ -177,6 +177,9 @@ void ScriptedStepRunner::begin(uint32_t index) {
     case StepAction::kAwaitSettled:
       return await(index, [this]() -> std::string {
         if (scenario_.nodes.count == 1 && !host_.machine(0).is_up()) return "the node is down";
+        for (const uint32_t machine : host_.machines_in_service()) {
+          if (host_.machine(machine).is_stopping()) return "a node is shutting down";
+        }
         return host_.why_not_quiescent();
       });
     case StepAction::kHeal:
@@ -236,7 +239,8 @@ void ScriptedStepRunner::inject_fault(uint32_t index, const std::vector<uint32_t
       break;
     case StepAction::kFillDisk:
       for (const uint32_t machine : machines)
-        faults.fill_disk(machine, SimDiskImage::SpaceLevel::kBelowHalfReserve, duration_us);
+        faults.fill_disk(machine, SimDiskImage::SpaceLevel::kBelowHalfReserve, host_.now_us(),
+                         duration_us);
       break;
     case StepAction::kSetClock:
       for (const uint32_t machine : machines) faults.set_clock(machine, step.clock_offset_ms);

@@ -122,6 +122,28 @@ TEST_CASE("timeline: wait settled waits for the restart of a single node") {
   CHECK(violation_of(*scenario, 1) == "");
 }
 
+TEST_CASE("timeline: wait settled waits for a node that is shutting down") {
+  CHECK(
+      run_steps(R"("a@n0: SET k v", "inject restart", "wait settled", "http n0 GET /readyz => 200",
+      "http n1 GET /readyz => 200", "http n2 GET /readyz => 200")") == "");
+}
+
+TEST_CASE("timeline: a short fill-disk does not end a longer one") {
+  CHECK(run_steps(R"("fill-disk n1 10s", "wait 1s", "fill-disk n1 1s", "wait 4s",
+      "check n0 => warning", "wait 10s", "check n0 => ok")") == "");
+}
+
+TEST_CASE("timeline: a fault that loses buffered writes needs fsync durability") {
+  for (const char* durability : {"fsync", "buffered", "either"}) {
+    for (const char* fault : {"power_loss", "sync_failure"}) {
+      const auto scenario =
+          parse_scenario(absl::StrCat(R"({"name": "x", "node": {"durability": ")", durability,
+                                      R"("}, "timeline": ["inject )", fault, R"("]})"));
+      CHECK(scenario.ok() == (std::string_view(durability) == "fsync"));
+    }
+  }
+}
+
 TEST_CASE("timeline: anomalies are found during a partition, and only then") {
   const auto kinds_with = [](const std::string& fault) {
     const std::string release =
