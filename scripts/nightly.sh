@@ -131,7 +131,7 @@ step_canary() {
 }
 
 # Derives the first seed from the commit, so that each commit tests new seeds.
-first_seed() { echo $((16#$(git rev-parse HEAD | cut -c1-7))); }
+first_seed() { echo $((16#$(git rev-parse HEAD 2>/dev/null | cut -c1-7 | grep . || echo 1389))); }
 
 step_seeds() {
   build release vordb-sim || return 1
