@@ -87,6 +87,11 @@ constexpr bool is_planned_change(FaultKind kind) {
          kind == FaultKind::kRestart;
 }
 
+// `buffered` durability permits such a loss, but the oracles do not model it.
+constexpr bool loses_buffered_writes(FaultKind kind) {
+  return kind == FaultKind::kPowerLoss || kind == FaultKind::kSyncFailure;
+}
+
 constexpr bool damages_record(FaultKind kind) {
   return kind == FaultKind::kLostRecord || kind == FaultKind::kRevertedRecord;
 }

@@ -325,7 +325,7 @@ class Parser {
              fault_setting_name(step_.fault));
       if (const char* const problem = why_fault_impossible(scenario_, step_.fault))
         fail(name, " ", problem);
-      if ((step_.fault == FaultKind::kPowerLoss || step_.fault == FaultKind::kSyncFailure) &&
+      if (loses_buffered_writes(step_.fault) &&
           scenario_.durability != Scenario::Durability::kFsync)
         fail(name, " may lose buffered writes; set /node/durability to fsync");
       return;

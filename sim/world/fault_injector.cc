@@ -39,11 +39,7 @@ FaultInjector::FaultInjector(const FaultPlan& plan, const Limits& limits, Choose
     const uint64_t every_ms = plan.every_ms[size_t(kind)];
     bool is_enabled = targeted ? plan.targeted_crash_per_million > 0
                                : every_ms > 0 && every_ms <= limits.duration_ms * 2;
-    // These faults may lose buffered writes. `buffered` durability permits that, but the oracles do
-    // not model it.
-    const bool loses_buffers =
-        FaultKind(kind) == FaultKind::kPowerLoss || FaultKind(kind) == FaultKind::kSyncFailure;
-    if (limits.is_buffered && loses_buffers) is_enabled = false;
+    if (limits.is_buffered && loses_buffered_writes(FaultKind(kind))) is_enabled = false;
     if (is_enabled && plan.swarm)
       is_enabled = timing_choices(FaultKind(kind)).chance(Decision::kEnableFault, 500'000);
     stats_.enabled[size_t(kind)] = is_enabled;

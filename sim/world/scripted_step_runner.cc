@@ -175,13 +175,7 @@ void ScriptedStepRunner::begin(uint32_t index) {
     case StepAction::kWait:
       return await(index, [] { return ""; });
     case StepAction::kAwaitSettled:
-      return await(index, [this]() -> std::string {
-        if (scenario_.nodes.count == 1 && !host_.machine(0).is_up()) return "the node is down";
-        for (const uint32_t machine : host_.machines_in_service()) {
-          if (host_.machine(machine).is_stopping()) return "a node is shutting down";
-        }
-        return host_.why_not_quiescent();
-      });
+      return await(index, [this] { return host_.why_not_stable(); });
     case StepAction::kHeal:
       finish(index);
       return host_.faults().heal_partitions(host_.now_us());

@@ -33,8 +33,8 @@ class ScriptedStepHost : public FaultHost {
   virtual HttpClients& http() = 0;
   // False while the machine waits to be admitted to the cluster.
   virtual bool is_admitted(uint32_t machine) const = 0;
-  // Why a membership change is pending, or a node is down; empty if neither is the case.
-  virtual std::string why_not_quiescent() const = 0;
+  // Why a membership change is pending, or a node is down or stopping; otherwise empty.
+  virtual std::string why_not_stable() const = 0;
   // Schedules a call to ScriptedStepRunner::run_step().
   virtual void schedule_step(uint32_t step, uint64_t time_us) = 0;
   // Restarts the machines with empty disks. Returns false if no intact member would remain.

@@ -923,14 +923,18 @@ std::string World::why_not_converged_now() {
   return divergence_reason_;
 }
 
-// Why the clients or the cluster are not idle yet; empty if they are.
-std::string World::why_not_done() const {
-  if (!are_clients_done()) return "clients are waiting for responses";
+std::string World::why_not_stable() const {
   for (const Machine& machine : machines_) {
     if (machine.node->is_stopping()) return "a node is shutting down";
   }
   if (is_single_node()) return machines_[0].node->is_up() ? "" : "the node is down";
-  if (std::string reason = why_not_quiescent(); !reason.empty()) return reason;
+  return why_not_quiescent();
+}
+
+// Why the clients or the cluster are not idle yet; empty if they are.
+std::string World::why_not_done() const {
+  if (!are_clients_done()) return "clients are waiting for responses";
+  if (std::string reason = why_not_stable(); !reason.empty() || is_single_node()) return reason;
   for (const SimNode* node : serving_nodes()) {
     if (!node->is_idle()) return "n" + std::to_string(node->number()) + " is not idle";
   }

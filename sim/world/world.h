@@ -254,8 +254,9 @@ class World : public ClientHost,
   void assign_scripts(std::vector<Call> calls);
   // Each why_*() method returns the unmet condition, or an empty string if there is none.
   std::string why_membership_unsettled() const;
-  std::string why_not_quiescent() const override;  // no membership change may be pending
-  std::string why_not_done() const;                // additionally, clients and nodes must be idle
+  std::string why_not_quiescent() const;        // no membership change may be pending
+  std::string why_not_stable() const override;  // additionally, no node may be stopping
+  std::string why_not_done() const;             // additionally, clients and nodes must be idle
   std::string why_not_converged_now();
   /// Returns the first property that a quiescent cluster does not satisfy yet, and the reason. The
   /// reason is empty if it satisfies all of them.
