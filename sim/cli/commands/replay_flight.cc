@@ -129,7 +129,9 @@ std::string shard_text(const ShardRecording& shard, const ShardReplayResult& res
     absl::StrAppend(&text, "  the recording ends within call ", result.last.calls, " (",
                     result.last_call, ")\n");
   }
-  return result.calls == 0 ? text : text + "  all outputs match the recording\n";
+  if (result.calls == 0) return text;
+  return text + (result.corruption.empty() ? "  all outputs match the recording\n"
+                                           : "  the outputs of the readable calls match\n");
 }
 
 // Returns how the recorded process ended: "shut_down", "kept" (it was running) or "died".
