@@ -104,7 +104,10 @@ int run(int argc, char** argv) {
     list(chosen);
     return 0;
   }
-  return (as_json ? prove_as_json(chosen) : prove_all(chosen)) == 0 ? 0 : 1;
+  const size_t violated = as_json ? prove_as_json(chosen) : prove_all(chosen);
+  if (!as_json && names.empty() && chosen.size() < laws.size())
+    std::printf("slow laws skipped: %zu; --all proves them too\n", laws.size() - chosen.size());
+  return violated == 0 ? 0 : 1;
 }
 
 }  // namespace
