@@ -60,9 +60,10 @@ void clear_tls_errors() {
 TlsContext new_tls_context() {
   TlsContext context(SSL_CTX_new(TLS_method()), SSL_CTX_free);
   SSL_CTX* const raw = context.get();
-  // OpenSSL 3.0's default group list makes a handshake four times as expensive.
+  // OpenSSL 3.0's default group list makes a handshake four times as expensive. A TLS 1.2
+  // client must also list the curve of the server's certificate.
   const bool ready = raw != nullptr && SSL_CTX_set_min_proto_version(raw, TLS1_2_VERSION) == 1 &&
-                     SSL_CTX_set1_groups_list(raw, "X25519:P-256") == 1 &&
+                     SSL_CTX_set1_groups_list(raw, "X25519:P-256:P-384:P-521") == 1 &&
                      SSL_CTX_set_cipher_list(raw, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1;
   VORDB_ASSERT(ready, "OpenSSL failed to create a TLS context");
   // Many clients would choose SHA-384, which few processors accelerate.
