@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
+#include "absl/hash/hash.h"
 #include "absl/strings/escaping.h"
 #include "core/api/redis_database.h"
 #include "core/tool/command_error.h"
@@ -317,9 +318,11 @@ class RedisImporter {
     return false;
   }
 
-  // A push or pop on the left shifts the indexes. Pages overlap by one element to detect this.
+  // A push or pop on the left shifts the indexes. Pages overlap by one element to detect this
+  // early. Repeated values can hide a shift, so a second read must confirm the copy.
   bool copy_large_list(SourceKey key) {
     PageSizer sizer(key.bytes.value_or(0) / key.items);
+    size_t hash = 0;
     for (std::optional<std::string> last;;) {
       source_.check_periodically();
       const uint64_t next = key.header.list_offset();
@@ -332,12 +335,29 @@ class RedisImporter {
       if (last && (items.empty() || items[0] != *last))
         return skip_unless_expired(key, kKeptChanging), false;
       if (last) items.erase(items.begin());
-      if (items.empty()) return last.has_value();
+      if (items.empty()) return last && confirm_list(key, hash, sizer);
       if (!add_members(key, items)) return false;
+      for (const std::string_view item : items) hash = absl::HashOf(hash, item);
       sizer.add(items, 1);
       key.header.set_list_offset(next + items.size());
       last = items.back();
     }
+  }
+
+  // Skips the list unless it still starts with the copied elements, which have `copied_hash`.
+  bool confirm_list(const SourceKey& key, size_t copied_hash, PageSizer sizer) {
+    size_t hash = 0;
+    for (uint64_t next = 0, end = key.header.list_offset(); next < end;) {
+      source_.check_periodically();
+      const uint64_t count = std::min(end - next, sizer.next_count(source_.max_bytes_in_flight()));
+      const RedisReply reply = source_.try_call(
+          {"LRANGE", key.name(), std::to_string(next), std::to_string(next + count - 1)});
+      if (!check_reply(key, *reply, "LRANGE")) return false;
+      for (const std::string_view item : reply_strings(*reply)) hash = absl::HashOf(hash, item);
+      next += count;
+    }
+    if (hash != copied_hash) skip_unless_expired(key, kKeptChanging);
+    return hash == copied_hash;
   }
 
   bool copy_large_collection(const SourceKey& key) {

@@ -69,11 +69,12 @@ RedisUrl parse_redis_url(const std::string& text) {
 
 void require_redis_success(const redisReply& reply, std::string_view command) {
   if (reply.type != REDIS_REPLY_ERROR) return;
-  throw CommandError(kCliRejected, "SOURCE_ERROR",
-                     fmt::format("Redis rejected {}: {}", command, reply_text(reply)),
-                     reply_text(reply).starts_with("NOPERM")
-                         ? "The user needs the permissions `~* +@read +@connection +info`."
-                         : "Check the user, password and database in the URL.");
+  throw CommandError(
+      kCliRejected, "SOURCE_ERROR",
+      fmt::format("Redis rejected {}: {}", command, reply_text(reply)),
+      reply_text(reply).starts_with("NOPERM")
+          ? "The user needs the permissions `~* +@read +@connection +info +cluster|info`."
+          : "Check the user, password and database in the URL.");
 }
 
 RedisSource::RedisSource(const RedisUrl& url, const std::string& ca_file, int timeout_ms)

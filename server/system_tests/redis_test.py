@@ -342,7 +342,7 @@ class TransferTest(RedisTest):
         port = self.start_redis()
         self.connect(port).pipeline([
             ["SET", "new", 1],
-            ["ACL", "SETUSER", "reader", "on", ">secret", "~*", "+@read", "+@connection", "+info"],
+            ["ACL", "SETUSER", "reader", "on", ">secret", "~*", "+@read", "+@connection", "+info", "+cluster|info"],
             ["ACL", "SETUSER", "noget", "on", ">secret", "~*", "+@all", "-get"],
             ["ACL", "SETUSER", "noscan", "on", ">secret", "~*", "+@all", "-scan"]])
         (self.directory / "password").write_text("secret\n")
@@ -528,6 +528,32 @@ class TransferTest(RedisTest):
         self.assertIn('skipped the key "deleted"', output)
         self.assertNotIn("plain", output)
         self.assertEqual(contents(self.connect(node.redis_port)).keys(), {b"session", b"plain"})
+
+    def test_import_detects_a_shift_between_repeated_elements(self):
+        port = self.start_redis()
+        source = self.connect(port)
+        jobs = [word for number in range(3000) for word in (b"job%d" % number, b"END")]
+        source.pipeline([["RPUSH", key, *jobs] for key in ("popped", "appended")])
+        changes = {b"popped": ["LPOP", "popped", 2], b"appended": ["RPUSH", "appended", "last"]}
+
+        def change_once(command, reply):
+            if command[0] == b"LRANGE" and command[1] in changes and int(command[3]) % 2 == 1:
+                source.call(*changes.pop(command[1]))
+
+        (node,) = self.start_cluster(1)
+        output = node.cli("import-redis", f"redis://127.0.0.1:{self.start_proxy(port, change_once)}", status=7)
+        self.assertIn('skipped the key "popped"', output)
+        self.assertEqual(contents(self.connect(node.redis_port)), {b"appended": (b"list", jobs + [b"last"], -1)})
+
+    def test_import_reads_a_source_with_tls_1_2_and_a_p384_certificate(self):
+        key, certificate, port = self.directory / "redis.key", self.directory / "redis.crt", free_port()
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-384", "-nodes", "-subj", "/CN=redis",
+            "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate)
+        self.connect(self.start_redis("--tls-port", port, "--tls-cert-file", certificate, "--tls-key-file", key,
+                                      "--tls-auth-clients", "no", "--tls-protocols", "TLSv1.2")).call("SET", "k", "v")
+        (node,) = self.start_cluster(1)
+        node.cli("import-redis", f"rediss://127.0.0.1:{port}", "--source-ca-file", certificate)
+        self.assertEqual(self.connect(node.redis_port).call("GET", "k"), b"v")
 
     def test_import_omits_keys_that_expire_while_being_read(self):
         port = self.start_redis()
