@@ -134,8 +134,16 @@ TEST_CASE("rocks: a database of another application is rejected and left unchang
 TEST_CASE("rocks: a store without its CURRENT file is reported, not recreated") {
   TempDir temp;
   open_store(small_store_options(temp.path(), 1));
+  open_store(small_store_options(temp.path(), 1));  // recovery writes a table
   std::filesystem::remove(temp.path() + "/CURRENT");
+  SUBCASE("with its WAL") {}
+  SUBCASE("without its WAL") {
+    for (const auto& file : std::filesystem::directory_iterator(temp.path())) {
+      if (file.path().extension() == ".log") std::filesystem::remove(file.path());
+    }
+  }
   const auto store = RocksStore::open(small_store_options(temp.path(), 1), nullptr);
+  CHECK_FALSE(std::filesystem::exists(temp.path() + "/CURRENT"));
   CHECK(absl::IsDataLoss(store.status()));
   CHECK(store.status().message().find("--fresh-start") != absl::string_view::npos);
   CHECK(store.status().message().find(temp.path()) != absl::string_view::npos);

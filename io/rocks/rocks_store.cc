@@ -186,9 +186,15 @@ absl::Status RocksStore::open_database() {
   }
   const rocksdb::Status current =
       rocksdb::Env::Default()->FileExists(options_.directory + "/CURRENT");
-  // RocksDB does not create a new database in a directory that has WAL files, so a lost CURRENT
-  // file cannot wipe a store.
-  if (current.IsNotFound()) return open_families({rocksdb::kDefaultColumnFamilyName});
+  if (current.IsNotFound()) {
+    // RocksDB would create a new database, and then delete the tables.
+    for (const auto& file : std::filesystem::directory_iterator(options_.directory, error)) {
+      const std::filesystem::path extension = file.path().extension();
+      if (extension == ".sst" || extension == ".blob" || extension == ".log")
+        return corruption_error(options_.directory + " has data, but its CURRENT file is missing");
+    }
+    return open_families({rocksdb::kDefaultColumnFamilyName});
+  }
   if (absl::Status status = check_database(); !status.ok()) return status;
   std::vector<std::string> names;
   const rocksdb::Status listed =
