@@ -114,6 +114,7 @@ groups:
       - alert: VorDBDataCorrupt
         expr: |-
           max_over_time(vordb_corrupt_vnodes[1h]) > 0
+            or max_over_time(vordb_store_corrupt[1h]) > 0
             or increase(vordb_scrub_differences_total[1h]) > 0
         labels: { severity: critical }
         annotations:

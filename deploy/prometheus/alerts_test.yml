@@ -201,6 +201,20 @@ tests:
               summary: a has detected corrupt data.
               runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbdatacorrupt
 
+  - name: a compaction finds corruption
+    interval: 1m
+    input_series:
+      - { series: 'vordb_store_corrupt{job="vordb", instance="a"}', values: "0x5 1x30" }
+    alert_rule_test:
+      - { alertname: VorDBDataCorrupt, eval_time: 5m }
+      - alertname: VorDBDataCorrupt
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: vordb, instance: a }
+            exp_annotations:
+              summary: a has detected corrupt data.
+              runbook_url: file:///usr/share/doc/vordb/operations/runbooks.md#vordbdatacorrupt
+
   - name: a scrub finds a difference
     interval: 1m
     input_series:

@@ -158,6 +158,8 @@ void append_disk_families(const DiskBacklog& disk, const StoreStats& store,
          double(store.compaction_debt_bytes));
   append("vordb_store_compactions_aborted_total", "Compactions aborted for lack of free space.",
          kCounter, double(store.aborted_compactions));
+  append("vordb_store_corrupt", "1 if a compaction has found a corrupt data file.", kGauge,
+         store.has_corruption ? 1 : 0);
   families->push_back(family("vordb_disk_sync_duration_seconds",
                              "Write-ahead log sync (fdatasync) latency, in seconds.",
                              MetricType::Histogram));

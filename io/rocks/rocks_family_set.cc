@@ -120,6 +120,8 @@ bool RocksFamilySet::was_recreate_interrupted() const {
   return db_.Get({}, default_family_, kRecreatingKey, &value).ok();
 }
 
+bool RocksFamilySet::has_found_corruption() const { return listener_->has_corruption(); }
+
 bool RocksFamilySet::has_corruption() {
   if (!listener_->has_corruption()) return false;
   if (listener_->mark_handled()) return true;

@@ -66,6 +66,8 @@ class RocksFamilySet {
   // repeatedly and eventually stop all writes, which the node needs to hand off its intact data.
   // Thread-safe.
   bool has_corruption();
+  // The same, without the side effect.
+  bool has_found_corruption() const;
 
  private:
   rocksdb::DB& db_;

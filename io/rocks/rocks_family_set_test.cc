@@ -73,6 +73,7 @@ TEST_CASE(
     corrupt_tables(*store, kCorrupt);
     CHECK_FALSE(store->has_corruption());
     CHECK(compact(*store, kCorrupt).IsCorruption());
+    CHECK(store->stats().has_corruption);
     CHECK(store->has_corruption());
     fill(*store, kIntact);
     CHECK(records(*store, kIntact) == 1000);

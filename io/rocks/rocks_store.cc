@@ -168,7 +168,8 @@ StoreStats RocksStore::stats() const {
           space_guard_->aborted_compactions(),
           available_bytes(options_.directory).value_or(0),
           client_reserve_bytes(options_.min_free_mb << 20, log_size_->bytes()),
-          sync_monitor_->durations()};
+          sync_monitor_->durations(),
+          families_->has_found_corruption()};
 }
 
 absl::Status RocksStore::open_database() {

@@ -340,7 +340,8 @@ struct SimNode::Process final : System, NodePlatform {
     const bool is_full = SimDisk(node.disk_, 0).free_space() != FreeSpace::kEnough;
     if (!is_full) node.last_free_space_us_ = node.now_us();
     return {.free_bytes = is_full ? kReserveBytes / 2 : 100 * kReserveBytes,
-            .reserve_bytes = kReserveBytes};
+            .reserve_bytes = kReserveBytes,
+            .has_corruption = node.disk_.corruption_detected()};
   }
   void stop_listening(bool keeps_http) override {
     is_listening = false;

@@ -34,8 +34,9 @@ constexpr uint64_t kRegularProbesUs = 30'000'000;
 constexpr uint64_t kDrainNoticeUs = 100'000;
 constexpr uint64_t kCatchUpUs = 5'000'000;
 
-bool has_corrupt_vnodes(const SimNode& node) {
-  return std::ranges::any_of(node.shards(),
+bool has_corrupt_data(const SimNode& node) {
+  return node.disk().corruption_detected() ||
+         std::ranges::any_of(node.shards(),
                              [](const Shard& shard) { return shard.stats(0).corrupt_vnodes != 0; });
 }
 
@@ -68,7 +69,7 @@ void World::poll_reports() {
       since_us = holds ? std::min(since_us, now_us_) : UINT64_MAX;
     };
     track(node(index).disk().is_full(), machines_[index].full_since_us);
-    track(has_corrupt_vnodes(node(index)), machines_[index].corrupt_since_us);
+    track(has_corrupt_data(node(index)), machines_[index].corrupt_since_us);
     track(uint64_t(std::abs(node(index).time().error_ms())) > 2 * scenario_.node.max_clock_drift_ms,
           machines_[index].wrong_clock_since_us);
     if (!is_final && (machines_[index].ready_us == 0 || node(index).is_stopping() ||
@@ -420,8 +421,8 @@ const char* World::find_problem(uint32_t index, uint64_t since_us) const {
                         [&](const SimNode& paused) { return &paused == &member; }))
     return " has a stalled disk";
 
-  return machine.corrupt_since_us < since_us && has_corrupt_vnodes(member) ? " has corrupt data"
-                                                                           : nullptr;
+  return machine.corrupt_since_us < since_us && has_corrupt_data(member) ? " has corrupt data"
+                                                                         : nullptr;
 }
 
 void World::check_site_lag(uint32_t asked, const std::string& site, uint64_t sent_us,

@@ -288,14 +288,16 @@ class HealthEvaluator {
 
   void check_data(const pb::NodeReport& report) {
     const std::string& name = report.node_id();
-    if (report.corrupt_vnodes() > 0) {
+    if (report.corrupt_vnodes() > 0 || report.has_corrupt_store()) {
       warn("replicas", name,
            fmt::format("{} has {}.", name,
-                       count_of(report.corrupt_vnodes(), "corrupt partition replica")),
+                       report.corrupt_vnodes() == 0
+                           ? "a corrupt data file"
+                           : count_of(report.corrupt_vnodes(), "corrupt partition replica")),
            "Check its disk. In a cluster, the node rebuilds itself while all other members are "
            "reachable. If it remains `leaving`, too few intact replicas remain: run `vordb-cli "
-           "cluster "
-           "remove NODE --accept-loss`. A single node needs a backup: `vordb-cli load FILE`.");
+           "cluster remove NODE --accept-loss`. A single node needs a backup: `vordb-cli load "
+           "FILE`.");
       block_restart();
       if (health_.members.size() == 1) mark_critical();
     }

@@ -174,6 +174,10 @@ TEST_CASE("health: handoffs, failed links, corruption and slow disks block a res
     f.report(2).set_corrupt_vnodes(1);
     CHECK(f.problems() == "warning replicas n2!");
   }
+  SUBCASE("corruption that no read has reached") {
+    f.report(2).set_has_corrupt_store(true);
+    CHECK(f.problems() == "warning replicas n2!");
+  }
   SUBCASE("disk") {
     f.report(2).set_disk_pending_ms(1000);
     CHECK(f.problems() == "warning disk n2!");

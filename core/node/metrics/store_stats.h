@@ -14,6 +14,7 @@ struct StoreStats {
   uint64_t free_bytes = 0;
   uint64_t reserve_bytes = 0;            // min_free_mb plus room for the replication log
   LatencyHistogram sync_durations = {};  // latency of write-ahead log syncs
+  bool has_corruption = false;           // found by a compaction, and not erased since
 };
 
 }  // namespace vordb

@@ -284,6 +284,7 @@ pb::NodeReport AdminService::build_report(const std::vector<ShardSample>& sample
   report.set_hlc_lead_ms(stats.hlc_lead_ms);
   report.set_scrub_differences(stats.scrub_unresolved_keys);
   const StoreStats store = platform_.store_stats();
+  report.set_has_corrupt_store(store.has_corruption);
   report.set_disk_free_bytes(store.free_bytes);
   report.set_disk_reserve_bytes(store.reserve_bytes);
   report.set_disk_pending_ms(first.disk.age_us / 1000);
