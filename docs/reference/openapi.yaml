@@ -3,8 +3,9 @@ info:
   title: VorDB HTTP API
   version: 0.2.0
   description: |
-    Any node accepts requests for any key. Request bodies are JSON objects, and unknown fields and query parameters
-    are rejected. Responses may gain fields in later versions. The reference in docs/reference/http-api.md has details.
+    Any node accepts requests for any key. Request bodies are JSON objects, and unknown fields are rejected, as are
+    unknown query parameters of key, bucket and POST routes.
+    Responses may gain fields in later versions. The reference in docs/reference/http-api.md has details.
   license: { name: MIT }
 servers:
   - url: /
@@ -516,7 +517,7 @@ paths:
     post:
       operationId: forceCluster
       tags: [cluster]
-      summary: Turn this node into a single-node cluster, losing the data of the others
+      summary: Turn the survivors into a new cluster, losing the data of the others
       requestBody: { $ref: "#/components/requestBodies/Force" }
       responses:
         "200": { $ref: "#/components/responses/Done" }
@@ -730,7 +731,7 @@ components:
       name: key
       in: path
       required: true
-      description: Up to 65,535 bytes of UTF-8, or 1,024 for a set.
+      description: UTF-8, up to 1,024 bytes for a set. The encoded request line and the headers must fit in 64 KiB.
       schema: { type: string, minLength: 1 }
     w:
       name: w
@@ -1075,7 +1076,7 @@ components:
       required: [name]
       properties:
         name: { type: string }
-        secret_sha256: { type: string, pattern: "^[0-9a-fA-F]{64}$" }
+        secret_sha256: { type: string, pattern: "^[0-9a-fA-F]{64}$", description: Required except for anonymous. }
         grants: { type: array, items: { type: string } }
     GrantsBody:
       type: object
