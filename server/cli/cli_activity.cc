@@ -221,7 +221,7 @@ int compact_node(Cli& cli, const ActivityOptions& options) {
     throw CommandError(
         kCliIncomplete, "UNAVAILABLE",
         "the compaction ended early: " + result.value("failure", "the node has restarted"),
-        "Check the node's free space and its log, and repeat the command.");
+        "Run `vordb-cli check`, which reports a full or corrupt disk, and read the node's log.");
   }
   return print_result(cli, result, [&] {
     cli.out << fmt::format("compacted {} into {}\n", size_text(result.at("bytes_before")),

@@ -296,8 +296,8 @@ class HealthEvaluator {
                            : count_of(report.corrupt_vnodes(), "corrupt partition replica")),
            "Check its disk. In a cluster, the node rebuilds itself while all other members are "
            "reachable. If it remains `leaving`, too few intact replicas remain: run `vordb-cli "
-           "cluster remove NODE --accept-loss`. A single node needs a backup: `vordb-cli load "
-           "FILE`.");
+           "cluster remove NODE --accept-loss`. A single node needs a backup: start it with an "
+           "empty data directory, and run `vordb-cli load FILE`.");
       block_restart();
       if (health_.members.size() == 1) mark_critical();
     }
