@@ -23,6 +23,12 @@ bool is_redis_failure(const RedisValue& reply) {
          std::any_of(reply.items.begin(), reply.items.end(), is_redis_failure);
 }
 
+// In the reply to EXEC, the error takes the place of the script's result.
+bool exceeds_listing_limit(const RedisValue& reply) {
+  return (reply.is_error("ERR") && reply.text.contains("members in a key that it lists")) ||
+         std::ranges::any_of(reply.items, exceeds_listing_limit);
+}
+
 std::string describe_redis_commands(const std::vector<RedisCommand>& commands, size_t count) {
   std::string text;
   for (size_t i = 0; i < count; ++i)
@@ -55,8 +61,7 @@ bool check_private_keys(const RedisExchange& exchange, size_t max_members, Redis
       continue;
     }
     // A knob has lowered the limit for a script that deletes and lists a key to a few members.
-    if (max_members < kFewMembers && actual.is_error("ERR") &&
-        actual.text.contains("members in a key that it lists")) {
+    if (max_members < kFewMembers && exceeds_listing_limit(actual)) {
       findings.record_excuse(Property::kRedisSequential);
       return false;
     }

@@ -11,11 +11,11 @@ RedisExchange exchange(std::string_view commands, const std::vector<std::string>
   return result;
 }
 
-bool accepts(const std::vector<RedisExchange>& history) {
+bool accepts(const std::vector<RedisExchange>& history, size_t max_members = 2) {
   RedisModel model;
   Findings findings;
   for (const RedisExchange& each : history) {
-    if (!check_private_keys(each, 2, model, findings)) break;
+    if (!check_private_keys(each, max_members, model, findings)) break;
   }
   return findings.has_no_violations();
 }
@@ -42,6 +42,19 @@ TEST_CASE("redis oracle: only a transaction or script on a large key may be abor
   }
   CHECK(accepts({exchange("SADD s a b c", {":3"}), aborted, exchange("SCARD s", {":3"})}));
   CHECK_FALSE(accepts({exchange("SADD s a b", {":2"}), aborted}));
+}
+
+TEST_CASE("redis oracle: a script may exceed the limit for listing only if a knob has lowered it") {
+  const std::string error = "-ERR 1,000 members in a key that it lists and deletes";
+  RedisExchange aborted = exchange("EVAL source 1 s", {error});
+  SUBCASE("alone") {}
+  SUBCASE("in a transaction") {
+    aborted = exchange("MULTI;EVAL source 1 s;EXEC", {"+OK", "+QUEUED", "*1\r\n" + error});
+  }
+  RedisCommand& script = aborted.commands[aborted.commands.size() / 2];
+  script.insert(script.end(), {"once SMEMBERS s", "once DEL s"});
+  CHECK(accepts({exchange("SADD s a b c", {":3"}), aborted}));
+  CHECK_FALSE(accepts({exchange("SADD s a b c", {":3"}), aborted}, /*max_members=*/1000));
 }
 
 TEST_CASE("redis oracle: an acknowledged field is either drained or still present") {
