@@ -55,10 +55,10 @@ TEST_CASE("shrink: produces a much smaller recording with the same violation" *
   // The bootstrap and the timers, up to about 8,000 events, cannot be removed.
   const std::string file = record(dir, kShortDeadline, 1, 42'000);
   const std::string small = dir.path() + "/small.rec";
-  // A generous limit, which is reached only on an overloaded machine.
-  const std::string time_limit = " --seconds " + std::to_string(200 * kTimeoutScale);
+  // A search that ends at its time limit has a result that depends on the speed of the machine.
   const Json json =
-      json_of(run_command(kSim + "shrink " + file + " -o " + small + time_limit + " --json"), 0);
+      json_of(run_command(kSim + "shrink " + file + " -o " + small + " --seconds 36000 --json"), 0);
+  CHECK(json["minimal"] == true);
   CHECK(json["property"] == "response_within_deadline");
   for (const char* measure : {"events", "decisions", "calls"})
     CHECK(json[measure]["after"].get<uint64_t>() * 5 <= json[measure]["before"].get<uint64_t>());
