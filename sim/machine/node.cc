@@ -737,6 +737,11 @@ Features SimNode::upgraded_features() {
   return features;
 }
 
+bool SimNode::has_corrupt_vnode() const {
+  return std::ranges::any_of(shards_,
+                             [](const Shard& shard) { return shard.stats(0).corrupt_vnodes != 0; });
+}
+
 void SimNode::reload_shards() {
   for (Shard& shard : shards_) {
     ByteWriter bytes;

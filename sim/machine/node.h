@@ -167,6 +167,11 @@ class SimNode final : private TcpMachine,
   const TelemetryStats& telemetry() const { return telemetry_stats_; }
   const MessageCoverage& message_coverage() const { return message_coverage_; }
   const std::vector<Shard>& shards() const { return shards_; }
+  bool has_corrupt_vnode() const;
+  // Whether the store or a vnode has detected corruption.
+  bool has_detected_corruption() const {
+    return disk().corruption_detected() || has_corrupt_vnode();
+  }
   // Replaces each shard with the result of encoding and decoding its checkpoint.
   void reload_shards();
   // Names a resource that the process holds for more connections than are open; empty if none.

@@ -23,14 +23,12 @@ constexpr uint32_t kMaxReplaceAttempts = 5;
 constexpr uint32_t kMaxCorruptionPolls = 15;
 constexpr uint32_t kPollsPerFullSync = 5;  // repeated, because a restart aborts the comparison
 
-bool has_detected_corruption(const SimNode& node) {
-  if (node.disk().corruption_detected() || node.shards()[0].stats(0).is_rebuilding) return true;
-  return std::any_of(node.shards().begin(), node.shards().end(),
-                     [](const Shard& shard) { return shard.stats(0).corrupt_vnodes > 0; });
+bool needs_rebuild(const SimNode& node) {
+  return node.has_detected_corruption() || node.shards()[0].stats(0).is_rebuilding;
 }
 
 bool is_healthy(const SimNode& node) {
-  return node.is_up() && !node.disk().has_corrupt_record() && !has_detected_corruption(node) &&
+  return node.is_up() && !node.disk().has_corrupt_record() && !needs_rebuild(node) &&
          node.shards()[0].service() == ServiceLevel::kNormal;
 }
 
@@ -737,7 +735,7 @@ void SimOperator::poll_corruption(Job& job) {
   if (!node.is_up()) return;
   if (job.step % kPollsPerFullSync == 0) node.start_scrub();
   if (++job.step < kMaxCorruptionPolls || !can_lose({job.target_machine})) return;
-  if (has_detected_corruption(node)
+  if (needs_rebuild(node)
           ? job.step < 2 * kMaxCorruptionPolls || !lacks_handoff_quorum(job.target_machine)
           : !node.disk().has_corrupt_record())
     return;
@@ -794,7 +792,7 @@ void SimOperator::poll() {
   for (const uint32_t machine : members()) {
     const SimNode& node = host_.machine(machine);
     if (node.disk().is_tampered() && node.is_up() && !has_doomed_disk(machine) &&
-        members().size() > 1 && has_detected_corruption(node))
+        members().size() > 1 && needs_rebuild(node))
       await_rebuild(machine);
   }
   const std::vector<uint32_t> serving = machines_in_service();

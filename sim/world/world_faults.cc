@@ -527,9 +527,7 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
   causes.corruption = faults_->was_corrupt_since(since_us) ||
                       std::ranges::any_of(machines_, [](const Machine& machine) {
                         return machine.node->disk().is_tampered() && machine.node->is_up() &&
-                               std::ranges::any_of(machine.node->shards(), [](const Shard& shard) {
-                                 return shard.stats(0).corrupt_vnodes != 0;
-                               });
+                               machine.node->has_corrupt_vnode();
                       });
   causes.clock_step = clock_steps() > 0;
   const uint64_t timeout_ms =

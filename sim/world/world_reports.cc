@@ -34,12 +34,6 @@ constexpr uint64_t kRegularProbesUs = 30'000'000;
 constexpr uint64_t kDrainNoticeUs = 100'000;
 constexpr uint64_t kCatchUpUs = 5'000'000;
 
-bool has_corrupt_data(const SimNode& node) {
-  return node.disk().corruption_detected() ||
-         std::ranges::any_of(node.shards(),
-                             [](const Shard& shard) { return shard.stats(0).corrupt_vnodes != 0; });
-}
-
 uint64_t minus_or_zero(uint64_t time_us, uint64_t duration_us) {
   return time_us - std::min(time_us, duration_us);
 }
@@ -69,7 +63,7 @@ void World::poll_reports() {
       since_us = holds ? std::min(since_us, now_us_) : UINT64_MAX;
     };
     track(node(index).disk().is_full(), machines_[index].full_since_us);
-    track(has_corrupt_data(node(index)), machines_[index].corrupt_since_us);
+    track(node(index).has_detected_corruption(), machines_[index].corrupt_since_us);
     track(uint64_t(std::abs(node(index).time().error_ms())) > 2 * scenario_.node.max_clock_drift_ms,
           machines_[index].wrong_clock_since_us);
     if (!is_final && (machines_[index].ready_us == 0 || node(index).is_stopping() ||
@@ -421,8 +415,9 @@ const char* World::find_problem(uint32_t index, uint64_t since_us) const {
                         [&](const SimNode& paused) { return &paused == &member; }))
     return " has a stalled disk";
 
-  return machine.corrupt_since_us < since_us && has_corrupt_data(member) ? " has corrupt data"
-                                                                         : nullptr;
+  return machine.corrupt_since_us < since_us && member.has_detected_corruption()
+             ? " has corrupt data"
+             : nullptr;
 }
 
 void World::check_site_lag(uint32_t asked, const std::string& site, uint64_t sent_us,
