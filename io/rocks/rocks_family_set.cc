@@ -123,7 +123,7 @@ bool RocksFamilySet::was_recreate_interrupted() const {
 bool RocksFamilySet::has_found_corruption() const { return listener_->has_corruption(); }
 
 bool RocksFamilySet::has_corruption() {
-  if (!listener_->has_corruption()) return false;
+  if (!has_found_corruption()) return false;
   if (listener_->mark_handled()) return true;
   for (size_t index = kMetaFamily + 1; index < size(); ++index)
     db_.SetOptions(at(Family(index)), {{"disable_auto_compactions", "true"}})

@@ -194,6 +194,11 @@ absl::Status RocksStore::open_database() {
       if (extension == ".sst" || extension == ".blob" || extension == ".log")
         return corruption_error(options_.directory + " has data, but its CURRENT file is missing");
     }
+    if (error) {
+      return absl::UnavailableError(absl::StrCat("cannot list the data directory ",
+                                                 options_.directory, ": ", error.message(),
+                                                 "; change its owner to the user that runs vordb"));
+    }
     return open_families({rocksdb::kDefaultColumnFamilyName});
   }
   if (absl::Status status = check_database(); !status.ok()) return status;
