@@ -11,7 +11,7 @@
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
-steps=(asan tsan fuzz disk headers analyze lto rocksdb proofs properties explore canary seeds histories many
+steps=(asan asan_long tsan fuzz disk headers analyze lto rocksdb proofs properties explore canary seeds histories many
   mutants page backup upgrade redis redis_applications redis_soak sites console monitoring package containers compilers bench soak fresh)
 out=build/nightly
 
@@ -29,13 +29,16 @@ build() {
 }
 
 # tests COMMAND...: runs a ctest command with a limit of 20 minutes per test.
-tests() {
-  build clang-plain vordb-sim &&
-    VORDB_SIM_CLANG="$PWD/build/clang-plain/bin/vordb-sim" limited 7200 "$@" \
-      -j "$jobs" --timeout 1200 --output-on-failure --no-tests=error
-}
+tests() { limited 7200 "$@" -j "$jobs" --timeout 1200 --output-on-failure --no-tests=error; }
 
-step_asan() { build asan && tests ctest --test-dir build/asan; }
+step_asan() { build asan && tests ctest --test-dir build/asan -LE '^long$'; }
+
+# With sanitizers, several of the long simulations exceed the limit of `tests`.
+step_asan_long() {
+  build asan && build clang-plain vordb-sim &&
+    VORDB_SIM_CLANG="$PWD/build/clang-plain/bin/vordb-sim" limited 43200 \
+      ctest --test-dir build/asan -L '^long$' -j "$jobs" --timeout 7200 --output-on-failure --no-tests=error
+}
 
 # Only code that uses threads is tested; core and sim have none. With the address randomization of recent
 # kernels, ThreadSanitizer cannot map its shadow memory, so setarch -R disables randomization.
