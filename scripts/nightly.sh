@@ -90,8 +90,7 @@ step_rocksdb() {
     return
   fi
   ROCKSDB_ROOT=$NIGHTLY_ROCKSDB_ROOT build other-rocksdb &&
-    limited 7200 ctest --test-dir build/other-rocksdb -L '^(io|server|properties)$' -LE '^long$' \
-      -j "$jobs" --timeout 1200 --output-on-failure --no-tests=error
+    tests ctest --test-dir build/other-rocksdb -L '^(io|server|properties)$' -LE '^long$'
 }
 
 # All laws, including the slow ones.
