@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "core/wire/sanitized_test.h"
 #include "server/process_tests/process_harness.h"
 
 namespace vordb::server::shrink_process_test {
