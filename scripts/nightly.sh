@@ -21,23 +21,28 @@ limited() {
   timeout --kill-after=30 "$seconds" "$@"
 }
 
+configure() { limited 60 cmake --preset "$1" --log-level=WARNING >/dev/null; }
+
 build() {
   local preset=$1
   shift
-  limited 60 cmake --preset "$preset" --log-level=WARNING >/dev/null &&
+  # If the compiler has changed, the first run deletes the cache and loses the preset's other variables,
+  # which would give a build without sanitizers.
+  configure "$preset" && configure "$preset" &&
     limited 7200 cmake --build "build/$preset" -j "$jobs" ${1:+--target "$@"}
 }
 
 # tests COMMAND...: runs a ctest command with a limit of 20 minutes per test.
 tests() { limited 7200 "$@" -j "$jobs" --timeout 1200 --output-on-failure --no-tests=error; }
 
-step_asan() { build asan && tests ctest --test-dir build/asan -LE '^long$'; }
+step_asan() { scripts/install_deps.sh llvm && build asan && tests ctest --test-dir build/asan -LE '^long$'; }
 
-# With sanitizers, several of the long simulations exceed the limit of `tests`.
+# With sanitizers, several of the long simulations exceed the limit of `tests`. The comparisons with Clang
+# are excluded, because this build also uses Clang.
 step_asan_long() {
-  build asan && build clang-plain vordb-sim &&
-    VORDB_SIM_CLANG="$PWD/build/clang-plain/bin/vordb-sim" limited 43200 \
-      ctest --test-dir build/asan -L '^long$' -j "$jobs" --timeout 7200 --output-on-failure --no-tests=error
+  scripts/install_deps.sh llvm && build asan &&
+    limited 43200 ctest --test-dir build/asan -L '^long$' -E 'determinism: Clang' -j "$jobs" --timeout 7200 \
+      --output-on-failure --no-tests=error
 }
 
 # Only code that uses threads is tested; core and sim have none. With the address randomization of recent
