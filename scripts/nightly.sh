@@ -45,8 +45,9 @@ step_asan_long() {
       --output-on-failure --no-tests=error
 }
 
-# Only code that uses threads is tested; core and sim have none. With the address randomization of recent
-# kernels, ThreadSanitizer cannot map its shadow memory, so setarch -R disables randomization.
+# The simulator is excluded, because it runs one thread at a time. Real nodes exercise the shared state
+# of core/node. With the address randomization of recent kernels, ThreadSanitizer cannot map its shadow
+# memory, so setarch -R disables randomization.
 step_tsan() {
   local fixed=()
   local simulator='^server: (ci output|debug|explore|export|output files|sim|replay|report|run|shrink|swarm[a-z ]*): '
