@@ -68,6 +68,7 @@ std::optional<pb::ForceReport> execute_force_request(const pb::ForceRequest& req
       forced->member(ctx.self())->nonce == request.member_nonce()) {
     ctx.log(LogLevel::kWarning, "installing the configuration of a forced recovery");
     ctx.env.mark(Mark::kInstallForcedConfiguration);
+    ctx.handshakes.erase_unlisted_members(*forced, ctx);
     ctx.config_log.install(std::make_shared<const Configuration>(*std::move(forced)), ctx);
   }
   return std::nullopt;

@@ -696,6 +696,64 @@ TEST_CASE("F2: an interrupted recovery can be repeated through any survivor") {
   }
 }
 
+// Node 6 misses the first recovery, and admits node 7 together with the returning majority.
+TEST_CASE("F2: a survivor accepts a new member with the number of one from an abandoned history") {
+  Sites c("aaaabbb");
+  c.destroy('a');
+  c.write_keys(6);
+  c.link_filter = [](size_t, size_t to, const pb::PeerMessage& m) {
+    return to == 6 && m.cluster_message().force_request().has_configuration();
+  };
+  REQUIRE(c.force(4, "b") != "");
+  c.stop(4);
+  c.stop(5);
+  for (const size_t node : {0, 1, 2, 3}) REQUIRE(c.restart(node).ok());
+  c.heal();
+  c.add('a');
+  c.run_for(20'000);
+  REQUIRE(c.configuration(6).is_member(c.shard(7).node()));
+  const NodeNumber number = c.shard(7).node();
+  c.destroy('a');
+  c.stop(6);
+  for (const size_t node : {4, 5}) REQUIRE(c.restart(node).ok());
+  c.run_for(20'000);
+
+  const auto add_member = [&] {
+    c.options.seed_nodes = {c.configuration(4).member(c.shard(4).node())->address};
+    c.add('b');
+    c.run_for(20'000);
+    REQUIRE(c.shard(8).node() == number);
+  };
+  const auto repeat_recovery = [&] {
+    REQUIRE(c.restart(6).ok());
+    c.run_for(20'000);
+    REQUIRE(c.force(4, "b") == "");
+  };
+  SUBCASE("admitted after the repetition") {
+    repeat_recovery();
+    add_member();
+  }
+  SUBCASE("admitted after a restart of the survivor") {
+    repeat_recovery();
+    c.stop(6);
+    REQUIRE(c.restart(6).ok());
+    add_member();
+  }
+  SUBCASE("admitted before the repetition") {
+    add_member();
+    repeat_recovery();
+  }
+  c.run_for(30'000);
+  for (const size_t node : {4, 5, 6, 8}) {
+    CAPTURE(node);
+    CHECK(c.shard(node).service() == ServiceLevel::kNormal);
+    CHECK(c.present_keys(node) == kKeys);
+  }
+  CHECK(c.count(8, Operation::kDelete, ClientReply::Kind::kOk) == kKeys);
+  c.run_for(10'000);
+  CHECK(c.present_keys(6) == 0);
+}
+
 TEST_CASE("F3: a survivor with only part of a snapshot completes that partition") {
   Sites c("aaa");
   c.write_keys(0);

@@ -29,6 +29,12 @@ ProcessHistory sender_history(const pb::Handshake& handshake) {
   return history;
 }
 
+// A removed member stays listed. Only a forced recovery from another history can omit a member.
+bool lists_member(const Configuration& configuration, const Member& member) {
+  const Member* listed = configuration.member(member.node);
+  return listed && listed->nonce == member.nonce;
+}
+
 void mark_clone(const std::string& other_address, Context& ctx) {
   ctx.env.mark(Mark::kDetectClone);
   ctx.log(
@@ -104,6 +110,18 @@ void Handshakes::record_startup(NodeNumber from, const pb::Heartbeat& heartbeat)
   } else {
     starting_members_.erase(from);
   }
+}
+
+void Handshakes::erase_unlisted_members(const Configuration& next, Context& ctx) {
+  bool has_changed = false;
+  for (const Member& m : ctx.config().members) {
+    if (lists_member(next, m)) continue;
+    starting_members_.erase(m.node);
+    has_changed |= peer_processes_.erase(m.node);
+  }
+  if (!has_changed) return;
+  store_process_history(WriteKind::kProcessHistory, ctx);
+  ctx.notify_shards(MemberEndpoints{peer_processes_.endpoints()});
 }
 
 void Handshakes::record_lags(const std::map<NodeNumber, uint64_t>& lags_ms, Context& ctx) {
@@ -206,6 +224,10 @@ void Handshakes::receive_from_member(const pb::PeerMessage& message, Context& ct
   using Verdict = PeerProcessTracker::Verdict;
   const pb::Handshake& handshake = message.cluster_message().handshake();
   const NodeNumber from = message.from_node();
+  // The handshake would undo erase_unlisted_members().
+  if (ctx.node.is_writing(WriteKind::kInstall) &&
+      !lists_member(ctx.node.installing_configuration(), *ctx.config().member(from)))
+    return;
   const uint64_t now_us = ctx.now_us();
   for (const std::string& address : handshake.member_addresses()) prober_.add_hint(address);
 

@@ -49,6 +49,10 @@ class Handshakes {
   // Persists the fact that the member's process is serving when a heartbeat first shows it.
   void record_heartbeat(NodeNumber from, const pb::Heartbeat& heartbeat, Context& ctx);
 
+  // Erases the processes of the members that `next` does not list, because it may assign their
+  // numbers to other disks (F2). Call it before installing `next`, so that it is durable first.
+  void erase_unlisted_members(const Configuration& next, Context& ctx);
+
   // Persists the lag behind each member, which a restart would otherwise hide.
   void record_lags(const std::map<NodeNumber, uint64_t>& lags_ms, Context& ctx);
 

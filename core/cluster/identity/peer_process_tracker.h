@@ -66,6 +66,8 @@ class PeerProcessTracker {
   // Records that a process has detected that its own disk is a clone. If that process was accepted,
   // reverts to the last process seen serving and returns true.
   bool record_clone(NodeNumber node, uint64_t start_id);
+  // Returns false if no process of the member was known.
+  bool erase(NodeNumber node) { return accepted_processes_.erase(node) != 0; }
   // Sets `synced_ms` of the members that have none.
   void default_synced_ms(uint64_t cluster_time_ms);
   // Updates `synced_ms` of all members to within 5 s. Returns true if the state must be persisted.
