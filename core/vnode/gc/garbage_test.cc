@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/env/knobs.h"
 #include "core/vnode/testing/vnode_packets_test.h"
 #include "proto/peer.pb.h"
 
@@ -191,6 +192,36 @@ TEST_CASE("D12: a renewal of the deadline carries the preceding purge") {
     CHECK(harness.live_elements(1, "s", set) == Members{"y"});
     check_ends_empty(harness, set);
   }
+}
+
+// The other owners are unreachable, so the removals of earlier attempts stay in the log.
+TEST_CASE("D12: each rejected addition to a large expired set advances its purge") {
+  Knobs knobs;
+  knobs.max_step_entries = 2;
+  knobs.max_purge_steps = 2;
+  VnodeHarness harness(3, VnodeHarness::kCacheBytes, knobs);
+  harness.quiesce();
+  harness.add(2, "s", {"a", "b", "c", "d", "e", "f", "g", "h", "i"}, kSet);
+  harness.run_until_idle(2);
+  harness.quiesce(8);
+  harness.advance_time(kPastTtlMs);
+  // An attempt visits four entries, including the deadline.
+  for (const size_t remaining : {6u, 3u}) {
+    harness.add(1, "s", {"rejected"}, kSet);
+    harness.run_until_idle(1);
+    REQUIRE(harness.last_mutation_reply.error);
+    CHECK(harness.last_mutation_reply.error->code == ErrorCode::kPurging);
+    CHECK(harness.last_mutation_reply.error->outcome == Outcome::kRejected);
+    CHECK(harness.live_elements(1, "s", kSet).size() == remaining);
+    CHECK(harness.members(1, "s", kSet).empty());
+  }
+  const OpId retry = harness.add(1, "s", {"new"}, kSet);
+  harness.run_until_idle(1);
+  CHECK(harness.ack_timestamp(retry) != 0);
+  harness.drop_packets();
+  harness.quiesce(8);
+  for (const uint32_t node : kNodes) CHECK(harness.members(node, "s", kSet) == Members{"new"});
+  check_ends_empty(harness);
 }
 
 namespace {
