@@ -23,10 +23,37 @@ bool is_redis_failure(const RedisValue& reply) {
          std::any_of(reply.items.begin(), reply.items.end(), is_redis_failure);
 }
 
-// In the reply to EXEC, the error takes the place of the script's result.
-bool exceeds_listing_limit(const RedisValue& reply) {
-  return (reply.is_error("ERR") && reply.text.contains("members in a key that it lists")) ||
-         std::ranges::any_of(reply.items, exceeds_listing_limit);
+bool is_too_large(const RedisValue& reply) {
+  return reply.is_error("ERR") &&
+         (reply.text.contains("too much data") || reply.text.contains("at most 1,000 members"));
+}
+
+// Whether `reply` says that the command had no effect because of the size of a key, and the model
+// agrees that the key may have more than `max_members` members.
+bool exceeds_size_limit(const RedisCommand& command, const RedisValue& reply, size_t max_members,
+                        const RedisModel& model) {
+  const bool is_rename = command[0].starts_with("RENAME");
+  if (!reply.is_error("EXECABORT") &&
+      !((is_rename || command[0].starts_with("EVAL")) && is_too_large(reply)))
+    return false;
+  return model.transaction_members(command) > max_members ||
+         (is_rename && model.transaction_members({command[0], command[2]}) > max_members);
+}
+
+// The commands of the transaction that ends at index `exec`, with their results.
+RedisExchange transaction_body(const RedisExchange& exchange, size_t exec) {
+  const auto end = exchange.commands.begin() + ptrdiff_t(exec);
+  auto begin = end;
+  while (begin != exchange.commands.begin() && begin[-1][0] != "MULTI") --begin;
+  return {.commands = {begin, end}, .replies = exchange.replies[exec].items, .time = exchange.time};
+}
+
+// The limits for a script that lists and deletes a key, and for the purge before a change of the
+// TTL (R9). In the reply to EXEC, the error takes the place of the command's result.
+bool exceeds_step_limit(const RedisValue& reply) {
+  return (reply.is_error("ERR") && (reply.text.contains("members in a key that it lists") ||
+                                    reply.text.contains("still being removed"))) ||
+         std::ranges::any_of(reply.items, exceeds_step_limit);
 }
 
 std::string describe_redis_commands(const std::vector<RedisCommand>& commands, size_t count) {
@@ -52,16 +79,21 @@ bool check_private_keys(const RedisExchange& exchange, size_t max_members, Redis
   for (size_t i = 0; i < exchange.replies.size(); ++i) {
     const RedisValue& actual = exchange.replies[i];
     const RedisCommand& command = exchange.commands[i];
-    const bool is_aborted =
-        actual.is_error("EXECABORT") || (command[0].starts_with("EVAL") && actual.is_error("ERR") &&
-                                         actual.text.contains("too much data"));
-    if (is_redis_rejection(actual) ||
-        (is_aborted && model.transaction_members(command) > max_members)) {
+    // A command that is not atomic with the others of its transaction fails alone.
+    if (command[0] == "EXEC" && std::ranges::any_of(actual.items, is_too_large)) {
+      if (const RedisExchange body = transaction_body(exchange, i);
+          body.replies.size() == body.commands.size()) {
+        model.discard_transaction();
+        if (!check_private_keys(body, max_members, model, findings)) return false;
+        continue;
+      }
+    }
+    if (is_redis_rejection(actual) || exceeds_size_limit(command, actual, max_members, model)) {
       model.discard_transaction();
       continue;
     }
-    // A knob has lowered the limit for a script that deletes and lists a key to a few members.
-    if (max_members < kFewMembers && exceeds_listing_limit(actual)) {
+    // A knob has lowered these limits to a few members.
+    if (max_members < kFewMembers && exceeds_step_limit(actual)) {
       findings.record_excuse(Property::kRedisSequential);
       return false;
     }

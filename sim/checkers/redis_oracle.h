@@ -31,9 +31,9 @@ struct RedisExchange {
 // Whether the reply is an error that, according to docs/guide/redis.md, implies no effect.
 bool is_redis_rejection(const RedisValue& reply);
 
-// Applies the exchange to `model` and checks the replies. A transaction or script may be rejected
-// as too large only if its key has more than `max_members` members. Returns false if the state of
-// the keys has become unknown.
+// Applies the exchange to `model` and checks the replies. A transaction, script or RENAME may be
+// rejected as too large only if its key has more than `max_members` members. Returns false if the
+// state of the keys has become unknown.
 bool check_private_keys(const RedisExchange& exchange, size_t max_members, RedisModel& model,
                         Findings& findings);
 

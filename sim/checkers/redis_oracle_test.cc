@@ -33,13 +33,24 @@ TEST_CASE("redis oracle: a transaction runs after a disconnect only if EXEC was 
   CHECK_FALSE(accepts({exchange("MULTI;SET k 1;EXEC", {}), absent}));
 }
 
-TEST_CASE("redis oracle: only a transaction or script on a large key may be aborted") {
+TEST_CASE("redis oracle: only a transaction, script or RENAME on a large key may be aborted") {
   RedisExchange aborted = exchange("MULTI;DEL s;EXEC", {"+OK", "+QUEUED", "-EXECABORT"});
   SUBCASE("a transaction") {}
   SUBCASE("a script") {
     aborted = exchange("EVAL source 1 s", {"-ERR the command involves too much data"});
     aborted.commands[0].emplace_back("once DEL s");
   }
+  const std::string rename_error = "-ERR RENAME had no effect: at most 1,000 members";
+  SUBCASE("RENAME") { aborted = exchange("RENAME s t", {rename_error}); }
+  SUBCASE("RENAME over the key") {
+    aborted = exchange("SET t 1;RENAME t s", {"+OK", rename_error});
+  }
+  SUBCASE("a script in a transaction") {
+    aborted = exchange("MULTI;EVAL source 1 s;EXEC",
+                       {"+OK", "+QUEUED", "*1\r\n-ERR the command involves too much data"});
+    aborted.commands[1].emplace_back("once DEL s");
+  }
+  CHECK_FALSE(accepts({exchange("SADD s a b c", {":3"}), aborted, exchange("SCARD s", {":0"})}));
   CHECK(accepts({exchange("SADD s a b c", {":3"}), aborted, exchange("SCARD s", {":3"})}));
   CHECK_FALSE(accepts({exchange("SADD s a b", {":2"}), aborted}));
 }
@@ -55,6 +66,12 @@ TEST_CASE("redis oracle: a script may exceed the limit for listing only if a kno
   script.insert(script.end(), {"once SMEMBERS s", "once DEL s"});
   CHECK(accepts({exchange("SADD s a b c", {":3"}), aborted}));
   CHECK_FALSE(accepts({exchange("SADD s a b c", {":3"}), aborted}, /*max_members=*/1000));
+}
+
+TEST_CASE("redis oracle: a purge may reject a command only if a knob has lowered its limit") {
+  const RedisExchange rejected = exchange("PERSIST s", {"-ERR old data is still being removed"});
+  CHECK(accepts({rejected}));
+  CHECK_FALSE(accepts({rejected}, /*max_members=*/1000));
 }
 
 TEST_CASE("redis oracle: an acknowledged field is either drained or still present") {
