@@ -42,6 +42,11 @@ bool has_member_named(const Configuration& configuration, const std::string& nam
   });
 }
 
+bool has_stored_own_removal(const SimNode& node) {
+  return node.is_up() && node.shards()[0].node() != 0 &&
+         !node.shards()[0].configuration()->is_member(node.shards()[0].node());
+}
+
 }  // namespace
 
 std::string machine_name(uint32_t machine) { return "n" + std::to_string(machine); }
@@ -682,9 +687,7 @@ bool SimOperator::is_done(const Job& job) const {
     return latest->site_members(latest->site_named(subject.options().site)).empty();
   if (has_member_named(*latest, subject.options().node_id)) return false;
   // A leaving machine may have yet to join, or may have been removed before it served.
-  if (job.kind == FaultKind::kLeave && subject.is_up() && subject.shards()[0].node() != 0 &&
-      !subject.shards()[0].configuration()->is_member(subject.shards()[0].node()))
-    return true;
+  if (job.kind == FaultKind::kLeave && has_stored_own_removal(subject)) return true;
   const Configuration* own = configuration_of(job.target_machine);
   return job.kind != FaultKind::kLeave ||
          (own && (!own->is_member(machines_[job.target_machine].number) ||
@@ -900,6 +903,10 @@ void SimOperator::on_response(uint32_t machine, const ClusterChangeReply& reply)
   }
   observe(machine);
   if (is_done(job)) return finish(Job(job));
+  // observe() skips a machine with a pending join, so the removal shows only at a later poll.
+  if (job.kind == FaultKind::kLeave && !accepts_clients(machine) &&
+      has_stored_own_removal(host_.machine(machine)))
+    return;
   // A join from before the machine's failure may be decided while the removal is in flight. The
   // result equals a join after the removal, and the operator repeats the command.
   const auto is_successor = [&](const Member& member) {
