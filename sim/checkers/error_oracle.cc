@@ -24,6 +24,9 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
                           : call.is_mutation() ? w
                                                : r;
   const bool is_damaged = context_.loss_of(call.bucket, call.key).is_damaged;
+  const bool may_exceed_purge_limit = call.operation == Operation::kSetAdd &&
+                                      plan.config.ttl_seconds > 0 &&
+                                      plan.elements >= causes.purge_limit;
   switch (error.code) {
     case ErrorCode::kBucketNotFound:
       return plan.recreate_during_run || call.operation == Operation::kCreateBucket ||
@@ -37,7 +40,8 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
              (causes.site_lag && !call.context.empty()) || causes.corruption ||
              causes.node_starting || causes.stall || causes.overload || cluster_faulty || ahead ||
              raced_with_drop || context_.may_have_stale_table(call) || is_damaged ||
-             (causes.transfer_backoff && error.outcome == Outcome::kRejected);
+             ((causes.transfer_backoff || may_exceed_purge_limit) &&
+              error.outcome == Outcome::kRejected);
     case ErrorCode::kBadRequest:
       return call.is_context_tampered || (causes.forced_recovery && !call.context.empty()) ||
              std::max(call.w, call.r) > plan.config.replication_n;
@@ -45,10 +49,6 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
       return causes.disk_full;
     case ErrorCode::kCorrupt:
       return causes.corruption || is_damaged;
-    case ErrorCode::kPurging:
-      return plan.config.ttl_seconds > 0;
-    case ErrorCode::kNotReady:
-      return causes.node_starting || cluster_faulty || ahead;
     case ErrorCode::kForbidden:        // checked by AccessOracle
     case ErrorCode::kUnauthenticated:  // and by BinaryClients
       return call.user != kAdminUser;

@@ -25,12 +25,15 @@ struct ErrorCauses {
   uint32_t site_size = UINT32_MAX;  // the number of serving nodes in the target node's site
   bool forced_recovery = false;     // it has invalidated the causal contexts
   bool site_lag = false;            // a link between sites was saturated
+  // The size of the smallest expired set whose purge makes a process reject an addition (D12).
+  uint64_t purge_limit = UINT64_MAX;
 };
 
 class ErrorOracle {
  public:
   explicit ErrorOracle(OracleContext& context) : context_(context) {}
 
+  // `error` is the result of decode_client_response(), which merges some error codes.
   void on_response(const Call& call, const ClientError& error, const ErrorCauses& causes);
 
  private:

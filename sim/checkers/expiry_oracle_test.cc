@@ -116,6 +116,23 @@ TEST_CASE("oracles: a key that a quorum found expired may reappear after a concu
   }
 }
 
+TEST_CASE("oracles: a purge explains only the rejection of an addition to a large expiring set") {
+  const auto is_explained = [](Operation operation, uint32_t bucket, Outcome outcome,
+                               uint64_t purge_limit) {
+    HistoryBuilder h(kSingleNode);
+    h.causes_.purge_limit = purge_limit;
+    h.reject(h.start(h.make_call(operation, bucket, 0)), ErrorCode::kUnavailable, outcome);
+    return !h.violates(Property::kErrorsHaveCause);
+  };
+  // The sets have up to four elements.
+  CHECK(is_explained(Operation::kSetAdd, kTtlSet, Outcome::kRejected, 4));
+  CHECK(!is_explained(Operation::kSetAdd, kTtlSet, Outcome::kRejected, 5));
+  CHECK(!is_explained(Operation::kSetAdd, kTtlSet, Outcome::kUnknown, 4));
+  CHECK(!is_explained(Operation::kSetAdd, kSet, Outcome::kRejected, 4));
+  CHECK(!is_explained(Operation::kSetRemove, kTtlSet, Outcome::kRejected, 4));
+  CHECK(!is_explained(Operation::kPut, kTtlLww, Outcome::kRejected, 4));
+}
+
 TEST_CASE("oracles: on a single node, a timeout requires a long stall") {
   for (const bool stalled : {false, true}) {
     HistoryBuilder h(kSingleNode);

@@ -253,10 +253,7 @@ void PermanentFaultInjector::check_response(FaultHost& host, const Call& call,
   findings.record_check(Property::kQuorumAvailable, required);
   if (!required || reply.kind != ClientReply::Kind::kError) return;
   // Other errors do not concern availability; `errors_have_cause` checks them.
-  const ErrorCode code = reply.error.code;
-  if (code != ErrorCode::kUnavailable && code != ErrorCode::kNotReady &&
-      code != ErrorCode::kPurging)
-    return;
+  if (reply.error.code != ErrorCode::kUnavailable) return;
   findings.record_violation(Property::kQuorumAvailable,
                             absl::StrCat(name_of(call), " failed although its quorum is healthy: ",
                                          reply.error.message, description_));

@@ -120,7 +120,8 @@ WorldState::WorldState(const Scenario& scenario, Chooser chooser, Trace::Sink si
       site_monitor_(scenario),
       scripted_steps_(scenario, host),
       fault_points_(scenario.faults, chooser_),
-      has_random_knobs_(has_random_knobs(scenario.faults, chooser_)) {}
+      has_random_knobs_(has_random_knobs(scenario.faults, chooser_)),
+      purge_limit_(kDefaultKnobs.max_purge_steps * kDefaultKnobs.max_step_entries) {}
 
 World::World(const Scenario& scenario, uint64_t seed, Trace::Sink sink)
     : World(scenario, Chooser(seed), std::move(sink)) {}
@@ -604,6 +605,7 @@ std::shared_ptr<const Knobs> World::knobs_at_start(uint32_t index) {
   if (!has_random_knobs_ || phase_ > Phase::kLoad) return std::make_shared<const Knobs>();
   auto knobs = std::make_shared<const Knobs>(draw_knobs(
       chooser_.stream(StreamKind::kKnobs, index + 1), scenario_.faults.max_random_knobs));
+  purge_limit_ = std::min(purge_limit_, knobs->max_purge_steps * knobs->max_step_entries);
   const std::string non_default = text_of(*knobs);
   if (!non_default.empty())
     trace_.comment(now_us_, EventSource::node(index), "has randomized knobs: " + non_default);

@@ -535,6 +535,7 @@ ErrorCauses World::error_causes(uint32_t node, uint64_t since_us) const {
   causes.stall =
       faults_->had_long_stall_since(earlier_by(since_us, kStallLagUs), 1000 * timeout_ms);
   causes.overload = was_overloaded_since(since_us);
+  causes.purge_limit = purge_limit_;
   if (is_single_node()) return causes;
   // A node with a stalled disk or a wrong clock passes its requests to other replicas.
   const bool permanent = permanent_faults_.disks_drained_us() > affected_us;

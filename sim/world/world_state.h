@@ -160,6 +160,7 @@ struct WorldState {
   ScriptedStepRunner scripted_steps_;
   FaultPointInjector fault_points_;
   const bool has_random_knobs_;
+  uint64_t purge_limit_;  // see ErrorCauses
   std::unique_ptr<OracleDispatcher> oracles_;
   std::vector<SimClient> clients_;
   Pool<ClusterChangeReply> operator_replies_;
