@@ -85,7 +85,7 @@ void BinaryClients::send_frame(Connection& connection, uint32_t request_id,
   std::string frame;
   append_big_endian(frame, uint32_t(bytes.size()));
   connection.socket->send(frame + bytes);
-  connection.frames.push_back({request_id, machine_.configuration_for(connection.client)});
+  connection.frames.push_back({request_id, machine_.configuration_for(connection.client), now_us_});
   connection.last_used_us = now_us_;
 }
 
@@ -127,6 +127,8 @@ void BinaryClients::on_reply(Connection& connection, ClientId id, const ClientRe
   const uint32_t position = parse_client_id(id).sequence - connection.answered_frames;
   if (position >= connection.frames.size()) return;
   Frame& frame = connection.frames[position];
+  if (reply.kind == ClientReply::Kind::kError && reply.error.code == ErrorCode::kNotReady)
+    host_.on_not_ready(machine_.number(), reply.error, frame.sent_at_us);
   if (!host_.needs_immediate_response(connection.client, frame.request_id)) return;
   frame.is_answered = true;
   connection.last_used_us = now_us_;

@@ -45,6 +45,8 @@ class BinaryClients {
     virtual bool needs_immediate_response(uint32_t client, uint32_t request_id) const = 0;
     // `before_crash`: the process has ended since it sent the response.
     virtual void on_response(uint32_t client, std::string_view bytes, bool before_crash) = 0;
+    // A shard has failed a request with kNotReady. The response does not show that code.
+    virtual void on_not_ready(uint32_t node, const ClientError& error, uint64_t sent_at_us) = 0;
     virtual bool has_lane(uint32_t client) const = 0;
   };
   class Machine {
@@ -52,6 +54,7 @@ class BinaryClients {
     virtual ~Machine() = default;
     virtual std::unique_ptr<ClientSocket> connect(uint32_t client, Protocol protocol,
                                                   ClientObserver observer, bool has_lane) = 0;
+    virtual uint32_t number() const = 0;
     virtual uint32_t start_id() const = 0;
     virtual bool is_stopping() const = 0;
     // The configuration with which the client's shard has ended its last turn.
@@ -70,6 +73,7 @@ class BinaryClients {
   struct Frame {
     uint32_t request_id = 0;
     std::shared_ptr<const Configuration> configuration;  // when it was sent
+    uint64_t sent_at_us = 0;
     bool is_submitted = false;
     bool is_answered = false;  // through needs_immediate_response()
   };

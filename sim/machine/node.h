@@ -141,7 +141,7 @@ class SimNode final : private TcpMachine,
   // A pause or a busy CPU delays the delivery of the signal of shut_down().
   bool has_received_signal() const;
   uint64_t boot_count() const { return boot_count_; }
-  uint32_t number() const { return number_; }
+  uint32_t number() const override { return number_; }
   NodeTime& time() { return time_; }
   const NodeTime& time() const { return time_; }
   SimDiskImage& disk() { return disk_; }

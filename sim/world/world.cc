@@ -523,7 +523,6 @@ void World::check_response(const Call& call, const ClientReply& reply, uint64_t 
       reply.kind != ClientReply::Kind::kError)
     site_monitor_.record_response(call.node, call.bucket, call.is_mutation(), now_us_ - sent_at_us);
   check_timestamp(call, reply);
-  check_readiness(call, reply, sent_at_us);
   // A few requests that wait for a faulty replica can exhaust limits that are lower than usual.
   static const NodeOptions defaults;
   if (phase_ == Phase::kPermanentFaults && reply.kind == ClientReply::Kind::kError &&

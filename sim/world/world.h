@@ -147,6 +147,7 @@ class World : public ClientHost,
     return has_lane(client) && clients_[client].needs_immediate_delivery(request_id);
   }
   void on_response(uint32_t client, std::string_view bytes, bool before_crash) override;
+  void on_not_ready(uint32_t index, const ClientError& error, uint64_t sent_at_us) override;
   bool has_lane(uint32_t client) const override { return client < clients_.size(); }
   void on_direct_reply(uint32_t client, uint32_t tag, const ClientReply& reply) override {
     if (client >= AvailabilityProbe::kFirstClient)
@@ -307,7 +308,6 @@ class World : public ClientHost,
   void poll_reports();
   void probe_readiness(uint32_t index, bool limits_lag);
   void check_lagging_node(uint32_t index, uint64_t sent_us);
-  void check_readiness(const Call& call, const ClientReply& reply, uint64_t sent_at_us);
   void check_shutdown_delay(uint32_t index);
   bool is_restart_safe() const;
   bool is_down_since(uint32_t index, uint64_t since_us) const {

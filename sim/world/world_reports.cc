@@ -173,16 +173,15 @@ void World::check_lagging_node(uint32_t index, uint64_t sent_us) {
                              machine_name(index) + " is unready because of a single slow site");
 }
 
-void World::check_readiness(const Call& call, const ClientReply& reply, uint64_t sent_at_us) {
-  const uint64_t ready_us = machines_[call.node].ready_us;
-  if (reply.kind != ClientReply::Kind::kError || reply.error.code != ErrorCode::kNotReady ||
-      ready_us == 0 || ready_us + 1'000 > sent_at_us || node(call.node).is_stopping() ||
+void World::on_not_ready(uint32_t index, const ClientError& error, uint64_t sent_at_us) {
+  const uint64_t ready_us = machines_[index].ready_us;
+  if (ready_us == 0 || ready_us + 1'000 > sent_at_us || node(index).is_stopping() ||
       clock_steps() != 0 || last_unsettled_us_ + 250'000 >= ready_us ||
       was_disturbed_since(ready_us))
     return;
-  findings_.record_violation(Property::kReadyServes,
-                             absl::StrCat(machine_name(call.node), " is ready, but ", name_of(call),
-                                          " failed: ", reply.error.message));
+  findings_.record_violation(
+      Property::kReadyServes,
+      absl::StrCat(machine_name(index), " is ready, but rejected a request: ", error.message));
 }
 
 // ---- Health
