@@ -146,7 +146,10 @@ step_seeds() {
   local first
   first=$(first_seed)
   limited 14400 build/release/bin/vordb-sim swarm "$scenario" \
-    --seeds "$first..$((first + seeds - 1))" --jobs "$jobs" --keep "$out/failures"
+    --seeds "$first..$((first + seeds - 1))" --jobs "$jobs" --keep "$out/failures" || return 1
+  # A run normally enables only some fault kinds, which makes repeated forced recoveries rare.
+  limited 3600 build/release/bin/vordb-sim swarm scenarios/everything.json --set faults.swarm=false \
+    --seeds "$first..$((first + (seeds - 1) / 4))" --jobs "$jobs" --keep "$out/failures"
 }
 
 # Random histories of one partition, with all profiles. Each job gets its own range of seeds.
