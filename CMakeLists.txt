@@ -112,7 +112,7 @@ if(BUILD_TESTING)
   vordb_tests(properties PRIVATE vordb_properties_support vordb_prover vordb_sim_cli rapidcheck
     RUNS core_test sim_test vordb-sim vordb-proofs vordb-request-cost)
 
-  vordb_mutant_headers_test()
+  vordb_mutants_test()
   vordb_system_test(api_test)
   vordb_system_test(operations_test)
   vordb_system_test(redis_test)

@@ -72,13 +72,13 @@ function(vordb_system_test name)
     SKIP_REGULAR_EXPRESSION "^s+\n-+\nRan [^\n]*\n\nOK")
 endfunction()
 
-# Checks that the tests, laws and models in the headers of the mutants exist, so that a rename is
-# noticed before the nightly run.
-function(vordb_mutant_headers_test)
+# Checks that each mutant matches the sources, and that its tests, laws and models exist, so that a
+# refactoring or a rename is noticed before the nightly run.
+function(vordb_mutants_test)
   find_program(VORDB_PYTHON python3 HINTS /usr/bin)
-  add_test(NAME "properties: mutants: every check named in a header exists"
+  add_test(NAME "properties: mutants: each matches the sources and names existing checks"
     COMMAND "${VORDB_PYTHON}" -B "${CMAKE_SOURCE_DIR}/scripts/mutants.py"
-            --check-headers "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+            --check --bin-dir "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endfunction()
 
 function(vordb_fuzzer)

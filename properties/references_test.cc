@@ -28,8 +28,8 @@ using ReadFile = std::function<std::optional<std::string>(const std::string& pat
 
 const Names kSourceDirectories = {"cmake", "core",      "deploy",  "docs",   "io", "properties",
                                   "proto", "scenarios", "scripts", "server", "sim"};
-const Names kExtensions = {".cc",    ".cmake", ".h",  ".js", ".json", ".md",
-                           ".patch", ".proto", ".py", ".sh", ".yaml", ".yml"};
+const Names kExtensions = {".cc",    ".cmake", ".h",  ".js",   ".json", ".md",
+                           ".proto", ".py",    ".sh", ".toml", ".yaml", ".yml"};
 
 bool is_word(char c) { return std::isalnum(uint8_t(c)) != 0 || c == '_'; }
 
@@ -154,8 +154,7 @@ TEST_CASE("references: all links, paths and rule numbers in the checkout resolve
   for (const std::string& directory : kSourceDirectories) {
     for (const auto& entry : fs::recursive_directory_iterator(root / directory)) {
       const fs::path path = entry.path().lexically_relative(root);
-      if (kExtensions.contains(path.extension()) && path.extension() != ".patch")
-        files.push_back(path);
+      if (kExtensions.contains(path.extension())) files.push_back(path);
     }
   }
   Names rules;

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Builds each mutant of scenarios/mutants and runs the checks that must kill it.
 
-docs/testing/mutants.md describes the patch format, the verdicts and the exit codes.
+docs/testing/mutants.md describes their format, the verdicts and the exit codes.
 """
 
 import argparse
@@ -19,13 +19,12 @@ import sys
 import threading
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
+from mutant_catalog import ROOT, InvalidMutant, load_mutants
+
 WORK = ROOT / "build/mutants"
 COPY = WORK / "source"
 BUILD = COPY / "build/mutants"
-TEST_PROGRAMS = ("core_test", "sim_test", "properties_test")
 HISTORIES_FILTER = "histories of three owners: long run *"
-CHECK_ORDER = (*TEST_PROGRAMS, "proofs", "explore", "walks", "histories", "scenario")  # by cost
 MAX_HISTORIES = 20_000
 MAX_MEDIAN_SEEDS = 100
 MAX_OTHER_VIOLATIONS = 20
@@ -33,7 +32,7 @@ CHECK_TIMEOUT_SECONDS = 1800
 
 
 class Inconclusive(Exception):
-    """A patch is malformed or does not build, or a check has failed for another reason."""
+    """A mutant does not build, or a check has failed for another reason."""
 
 
 def run(*argv, cwd=ROOT, timeout=None):
@@ -47,29 +46,6 @@ def require(*argv, cwd=ROOT):
         lines = (result.stdout + result.stderr).splitlines()
         raise Inconclusive(next((line for line in lines if "error" in line), f"{argv[0]} failed"))
     return result.stdout
-
-
-class Mutant:
-    def __init__(self, path):
-        self.name, self.path, text = path.stem, path, path.read_text()
-        self.hash = hashlib.sha256(text.encode()).hexdigest()
-        self.files = re.findall(r"^\+\+\+ b/(\S+)", text, re.M)
-        self.checks, self.properties = [], []
-        headers = [line.partition(": ")[::2] for line in text.split("\ndiff ")[0].splitlines()]
-        for name, value in headers:
-            kind, _, rest = value.partition(" ")
-            if name == "Check" and kind in CHECK_ORDER[:-2] and rest:
-                self.checks.append((kind, rest))
-            elif name == "Scenario" or (name == "Histories" and kind != "none,"):
-                self.checks.append((name.lower(), value))
-            elif name == "Property":
-                self.properties = value.split(", ")
-            elif name not in ("Rule", "Histories"):
-                raise Inconclusive(f"{self.name}: invalid header \"{name}: {value}\"")
-        names = dict(headers)
-        if not (self.files and self.checks and "Rule" in names) or ("Scenario" in names) != ("Property" in names):
-            raise Inconclusive(f"{self.name}: a patch needs a Rule, a check and a diff; Scenario needs Property")
-        self.checks.sort(key=lambda check: CHECK_ORDER.index(check[0]))
 
 
 def command_of(kind, text, jobs, history=None):
@@ -105,6 +81,22 @@ def find_unknown_name(mutant, kind, text, bin_dir):
     return text if require(bin_dir / program, "--count", "--no-skip", *arguments).endswith(": 0\n") else None
 
 
+def find_problems(mutant, bin_dir):
+    try:
+        mutant.mutated_sources(ROOT)
+    except InvalidMutant as error:
+        yield str(error)
+    for check in mutant.checks if bin_dir else []:
+        if name := find_unknown_name(mutant, *check, bin_dir):
+            yield f"{mutant.name}: unknown name \"{name}\""
+
+
+def write_sources(root, sources):
+    for name, text in sources.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+
+
 class Runner:
     """Builds the unmodified programs in a copy of the source tree, and links mutants from their objects."""
 
@@ -122,7 +114,7 @@ class Runner:
                 if path.is_file() and not (ROOT / path.relative_to(COPY)).exists():
                     path.unlink()
         # Each mutant then recompiles only its own files.
-        mutated = {name for path in ROOT.glob("scenarios/mutants/*.patch") for name in Mutant(path).files}
+        mutated = {name for mutant in load_mutants().values() for name in mutant.files}
         require("cmake", "--preset", "mutants", f"-DVORDB_UNITY_EXCLUDE={';'.join(sorted(mutated))}", cwd=COPY)
 
     @staticmethod
@@ -155,28 +147,25 @@ class Runner:
     def build(self, mutant, program):
         """Returns the mutated and the unmodified program. The former lasts until this thread's next call.
 
-        The compiler sees the patched files through an overlay, so that several threads can share one build.
+        The compiler sees the edited files through an overlay, so that several threads can share one build.
         """
         link, objects = self.build_baseline(program)
         work = WORK / threading.current_thread().name
         shutil.rmtree(work, ignore_errors=True)
-        for name in mutant.files:
-            (work / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(COPY / name, work / name)
-        require("git", "apply", f"--directory={work.relative_to(ROOT)}", mutant.path)
+        write_sources(work, mutant.mutated_sources(COPY))
         (work / "overlay.json").write_text(json.dumps({"version": 0, "roots": [
             {"type": "file", "name": str(COPY / name), "external-contents": str(work / name)} for name in mutant.files]}))
         flags = ["-ivfsoverlay", work / "overlay.json", "-MF", work / "unused.d"]
         if program != "vordb-sim":  # the optimizer would take longer than the test
             flags += ["-O0", "-Xclang", "-fno-validate-pch"]
-        patched, mutated = {str(COPY / name) for name in mutant.files}, []
+        edited, mutated = {str(COPY / name) for name in mutant.files}, []
         for name, (command, inputs) in objects.items():
-            if inputs & patched:
+            if inputs & edited:
                 mutated.append(work / f"{len(mutated)}.o")
                 require("env", "CCACHE_DISABLE=1", *(mutated[-1] if word == name else word for word in command), *flags, cwd=BUILD)
                 link = [word for word in link if word != name]
         if not mutated:
-            raise Inconclusive(f"{program} contains no file that the patch changes")
+            raise Inconclusive(f"{program} contains no file that the mutant changes")
         # The linker takes no object from a library if an earlier one has its symbols.
         require(link[0], *mutated, *link[1:], "-o", work / program, cwd=BUILD)
         return work / program, BUILD / "bin" / program
@@ -229,7 +218,7 @@ class Runner:
             if results.get(label, ["error"])[0] == "error":
                 try:
                     results[label] = self.run_check(mutant, kind, text)
-                except (Inconclusive, subprocess.TimeoutExpired) as error:
+                except (Inconclusive, InvalidMutant, subprocess.TimeoutExpired) as error:
                     results[label] = "error", str(error), 0
             print(f"{results[label][0]:8}  {mutant.name}: {label[:60]}: {results[label][1]}", flush=True)
             if results[label][0] == "error" or (results[label][0] == "killed" and not self.options.all_checks):
@@ -250,10 +239,10 @@ def run_mutants(mutants, options):
     def run_in_time(mutant):
         if time.monotonic() - started > 60 * options.minutes:
             return None
-        result = earlier.get(mutant.name, {})
-        checks = dict(result["checks"]) if result.get("hash") == mutant.hash else {}
+        result, digest = earlier.get(mutant.name, {}), hashlib.sha256(repr(mutant).encode()).hexdigest()
+        checks = dict(result["checks"]) if result.get("hash") == digest else {}
         runner.run_mutant(mutant, checks)
-        return {"hash": mutant.hash, "checks": checks}
+        return {"hash": digest, "checks": checks}
 
     with concurrent.futures.ThreadPoolExecutor(options.jobs, "worker") as pool:
         for mutant, result in zip(mutants, pool.map(run_in_time, mutants)):
@@ -273,7 +262,7 @@ def run_mutants(mutants, options):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     option = parser.add_argument
-    option("names", nargs="*", help="select patches by name, without .patch (default: all)")
+    option("names", nargs="*", help="select mutants by name (default: all)")
     option("--all-checks", action="store_true", help="run every check instead of stopping at the first kill")
     option("--rerun", action="store_true", help="discard the saved results of the selected mutants")
     option("-o", "--out", type=pathlib.Path, default=WORK / "results.json", help="save the results here, and resume")
@@ -281,29 +270,32 @@ def main():
     option("--minutes", type=float, default=float("inf"), help="start no further mutant after this time")
     option("--seconds", type=float, default=300, help="limit each scenario search (default: 300)")
     option("--first-seed", type=int, help="start scenario searches here (default: derived from the commit)")
-    option("--check-patches", action="store_true", help="check only that the patches apply")
-    option("--check-headers", type=pathlib.Path, metavar="BIN_DIR", help="check only that the named checks exist")
+    option("--check", action="store_true", help="check only that the mutants match the sources")
+    option("--bin-dir", type=pathlib.Path, help="with --check, also look up the named checks in these programs")
+    option("--apply", action="store_true", help="only edit the working tree as the named mutants do")
     options = parser.parse_args()
-    paths = {path.stem: path for path in sorted(ROOT.glob("scenarios/mutants/*.patch"))}
-    for name in set(options.names) - set(paths):
-        parser.error(f"unknown mutant \"{name}\"; use a file name from scenarios/mutants without .patch")
-    mutants = [Mutant(paths[name]) for name in options.names or paths]
-    if options.check_patches:
-        problems = [f"{m.name} does not apply" for m in mutants if run("git", "apply", "--check", m.path).returncode]
-    elif options.check_headers:
-        problems = [f"{m.name}: unknown name \"{name}\"" for m in mutants for check in m.checks
-                    if (name := find_unknown_name(m, *check, options.check_headers))]
-    else:
-        if options.first_seed is None:
-            options.first_seed = int(require("git", "rev-parse", "HEAD")[:8], 16)
-        return run_mutants(mutants, options)
-    print("\n".join(problems + [f"{len(problems)} problems in {len(mutants)} mutants"]))
-    return 2 if problems else 0
+    catalog = load_mutants()
+    for name in set(options.names) - set(catalog):
+        parser.error(f"unknown mutant \"{name}\"; use the name of a table in scenarios/mutants")
+    mutants = [catalog[name] for name in options.names or catalog]
+    if options.check:
+        problems = [problem for mutant in mutants for problem in find_problems(mutant, options.bin_dir)]
+        print("\n".join(problems + [f"{len(problems)} problems in {len(mutants)} mutants"]))
+        return 2 if problems else 0
+    if options.apply:
+        if not options.names:
+            parser.error("--apply needs the name of a mutant")
+        for mutant in mutants:
+            write_sources(ROOT, mutant.mutated_sources(ROOT))
+        return 0
+    if options.first_seed is None:
+        options.first_seed = int(require("git", "rev-parse", "HEAD")[:8], 16)
+    return run_mutants(mutants, options)
 
 
 if __name__ == "__main__":
     try:
         sys.exit(main())
-    except Inconclusive as failure:
+    except (Inconclusive, InvalidMutant) as failure:
         print(f"mutants: {failure}", file=sys.stderr)
         sys.exit(2)

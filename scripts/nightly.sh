@@ -171,7 +171,7 @@ step_many() {
     VORDB_NODES=100 limited 3600 build/release/bin/sim_test --test-case='many nodes*'
 }
 
-# Every patch must apply, and every check in its header must kill it. An interrupted step resumes.
+# Every check of a mutant must kill it. An interrupted step resumes.
 step_mutants() {
   limited 28800 scripts/mutants.py --all-checks --jobs "$jobs" -o "$out/mutants.json"
 }

@@ -16,6 +16,8 @@ import sys
 import time
 import xml.etree.ElementTree as xml
 
+from mutant_catalog import load_mutants
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 BIN = ROOT / "build/release/bin"
 PAGE = "docs/testing/results.md"
@@ -108,13 +110,13 @@ class Verification:
 
     def mutants(self):
         """Returns the first killing check of each mutant, or None for a survivor."""
-        # These results stay valid until a source file or a patch changes.
+        # These results stay valid until a source file or a mutant changes.
         path = self.directory.parent / "mutants.json"
         status = subprocess.call([str(word) for word in (
             ROOT / "scripts/mutants.py", "-o", path, "--jobs", self.options.jobs, "--seconds", self.options.mutant_seconds,
             "--minutes", self.minutes_left())])
         results = json.loads(path.read_text())["mutants"] if path.exists() else {}
-        if len(results) < len(list(ROOT.glob("scenarios/mutants/*.patch"))):
+        if len(results) < len(load_mutants()):
             self.minutes_left()
             stop(2, f"scripts/mutants.py has exited with {status} before it had run all mutants")
         killers = {name: next((check.split()[0] for check, verdict in result["checks"].items() if verdict[0] == "killed"), None)
