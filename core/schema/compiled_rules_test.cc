@@ -34,12 +34,13 @@ std::vector<M> samples(const std::string& directory, const std::string& prefix) 
   for (const auto& file : std::filesystem::directory_iterator(path)) {
     const std::string name = file.path().filename().string();
     // Hello and Welcome are not PeerMessages, and short forms are validated only after expansion.
-    const bool skip = name == "hello.txt" || name == "welcome.txt" || name.ends_with(".short.txt");
+    // Gossip and push repeat the content of delta.
+    const bool skip = name == "hello.txt" || name == "welcome.txt" || name == "gossip.txt" ||
+                      name == "push.txt" || name.ends_with(".short.txt");
     if (!name.starts_with(prefix) || skip) continue;
     std::ifstream stream(file.path());
     std::string text;
     std::getline(stream, text, '\0');
-    if (text.starts_with("---")) continue;  // repeats the content of another sample
     std::string hex = text.substr(text.find("--- bytes\n") + 10);
     std::erase(hex, '\n');
     REQUIRE(found.emplace_back().ParseFromString(decode_hex(hex).value()));

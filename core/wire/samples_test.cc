@@ -1,13 +1,12 @@
 // Format compatibility tests. proto/samples/ has one golden file for each kind of record and
-// message, with its text format and its bytes. The bytes must parse to the same message as the
-// text, and serialize back unchanged. A kind without a sample fails the test.
+// message. Its bytes must parse, and serialize back unchanged. A kind without a sample fails the
+// test. fields.txt fixes the meaning of the bytes: the number, name and type of each field.
 //
 // VORDB_REWRITE_SAMPLES=1 writes missing files only. Existing files represent the data of older
 // versions and are never overwritten.
 #include <doctest/doctest.h>
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/dynamic_message.h>
-#include <google/protobuf/text_format.h>
 
 #include <cstdlib>
 #include <filesystem>
@@ -22,7 +21,6 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "core/base/hex.h"
 #include "core/cluster/config/configuration.h"
@@ -43,14 +41,12 @@ using namespace vordb;
 using google::protobuf::Descriptor;
 using google::protobuf::FieldDescriptor;
 using AnyMessage = google::protobuf::Message;
-using google::protobuf::TextFormat;
 
 namespace {
 
 const std::string kSamplesDir = std::string(VORDB_SOURCE_DIR) + "/proto/samples/";
 
 struct Sample {
-  std::string text;
   std::string key;  // only for on-disk records
   std::string bytes;
 };
@@ -126,37 +122,9 @@ void fill(AnyMessage* message, int depth, uint32_t round) {
 
 // ---- files
 
-// Calls `visit` with every configuration that is a part of `message`.
-template <typename Visit>
-void for_each_configuration(AnyMessage* message, const Visit& visit) {
-  const auto* reflection = message->GetReflection();
-  std::vector<const FieldDescriptor*> fields;
-  reflection->ListFields(*message, &fields);
-  for (const FieldDescriptor* field : fields) {
-    if (field->message_type() == nullptr || field->is_repeated()) continue;
-    AnyMessage* part = reflection->MutableMessage(message, field);
-    if (field->message_type() == pb::Configuration::descriptor()) {
-      visit(part);
-    } else {
-      for_each_configuration(part, visit);
-    }
-  }
-}
-
-// Omits the contents of nested configurations, which disk/configuration.txt shows.
-std::string print(const AnyMessage& message) {
-  const std::unique_ptr<AnyMessage> copy(message.New());
-  copy->CopyFrom(message);
-  for_each_configuration(copy.get(), [](AnyMessage* configuration) { configuration->Clear(); });
-  std::string text;
-  TextFormat::PrintToString(*copy, &text);
-  return text;
-}
-
 void write_sample(const std::string& file, const Sample& sample) {
   std::filesystem::create_directories(std::filesystem::path(file).parent_path());
   std::ofstream out(file, std::ios::binary);
-  out << sample.text;
   const auto put = [&](const char* section, const std::string& bytes) {
     const std::string hex = absl::BytesToHexString(bytes);
     out << "--- " << section << "\n";
@@ -169,14 +137,12 @@ void write_sample(const std::string& file, const Sample& sample) {
 Sample read_sample(const std::string& file) {
   std::ifstream stream(file, std::ios::binary);
   Sample sample;
-  std::string* part = nullptr;
+  std::string* part = &sample.bytes;
   for (std::string line; std::getline(stream, line);) {
     if (line.starts_with("--- ")) {
       part = line == "--- key" ? &sample.key : &sample.bytes;
-    } else if (part) {
-      *part += decode_hex(line).value();
     } else {
-      sample.text += line + "\n";
+      *part += decode_hex(line).value();
     }
   }
   return sample;
@@ -188,51 +154,33 @@ std::set<std::string>& seen() {
   return names;
 }
 
-// Reads the named sample. With VORDB_REWRITE_SAMPLES, a missing one is first created from
-// `message`.
-Sample sample_of(const std::string& name, const std::string& key, const AnyMessage& message,
-                 const std::string& bytes) {
+// Reads the named sample. With VORDB_REWRITE_SAMPLES, a missing one is first created.
+Sample sample_of(const std::string& name, const std::string& key, const std::string& bytes) {
   const std::string file = kSamplesDir + name + ".txt";
   seen().insert(name + ".txt");
   if (!std::filesystem::exists(file) && std::getenv("VORDB_REWRITE_SAMPLES"))
-    write_sample(file, {print(message), key, bytes});
+    write_sample(file, {key, bytes});
   REQUIRE_MESSAGE(std::filesystem::exists(file),
                   "no sample " << name << ": write it with VORDB_REWRITE_SAMPLES=1");
   return read_sample(file);
 }
 
-// Checks that `read`, parsed from the sample's bytes, equals the message in the sample's text.
-void check_message(const Sample& sample, AnyMessage* read, const std::string& name) {
-  INFO(name);
-  std::unique_ptr<AnyMessage> from_text(read->New());
-  REQUIRE(TextFormat::ParseFromString(sample.text, from_text.get()));
-  CHECK(print(*read) == print(*from_text));
-}
-
-// Returns the text of the gossip or push sample `name`, which is that of the delta sample with
-// another body name.
-std::string text_from_delta(const std::string& name) {
-  const std::string stem = std::filesystem::path(name).stem().string();
-  return absl::StrReplaceAll(read_sample(kSamplesDir + "peer/delta.txt").text,
-                             {{"\ndelta {", "\n" + stem + " {"}});
-}
-
 void check_wire(const std::string& name, const AnyMessage& example) {
-  Sample sample = sample_of(name, "", example, example.SerializeAsString());
-  if (sample.text.empty()) sample.text = text_from_delta(name);
+  INFO(name);
+  const Sample sample = sample_of(name, "", example.SerializeAsString());
   std::unique_ptr<AnyMessage> read(example.New());
   REQUIRE(read->ParseFromString(sample.bytes));
+  read->DiscardUnknownFields();
   CHECK(read->SerializeAsString() == sample.bytes);
-  check_message(sample, read.get(), name);
 }
 
 void check_record(const std::string& name, const std::string& key, const AnyMessage& example) {
-  const Sample sample = sample_of(name, key, example, encode_record(key, example));
+  const Sample sample = sample_of(name, key, encode_record(key, example));
   CHECK_MESSAGE(sample.key == key, name << " has a different record key than its sample");
   std::unique_ptr<AnyMessage> read(example.New());
   REQUIRE_MESSAGE(decode_record(key, sample.bytes, read.get()).ok(), name);
-  CHECK(encode_record(key, *read) == sample.bytes);
-  if (!sample.text.empty()) check_message(sample, read.get(), name);
+  read->DiscardUnknownFields();
+  CHECK_MESSAGE(encode_record(key, *read) == sample.bytes, name);
 }
 
 template <typename M>
@@ -299,9 +247,18 @@ pb::Configuration record_of(const Configuration& configuration) {
 
 // Replaces every nested configuration with a valid one.
 void set_valid_configurations(AnyMessage* message) {
-  for_each_configuration(message, [](AnyMessage* configuration) {
-    configuration->CopyFrom(record_of(sample_configuration()));
-  });
+  const auto* reflection = message->GetReflection();
+  std::vector<const FieldDescriptor*> fields;
+  reflection->ListFields(*message, &fields);
+  for (const FieldDescriptor* field : fields) {
+    if (field->message_type() == nullptr || field->is_repeated()) continue;
+    AnyMessage* part = reflection->MutableMessage(message, field);
+    if (field->message_type() == pb::Configuration::descriptor()) {
+      part->CopyFrom(record_of(sample_configuration()));
+    } else {
+      set_valid_configurations(part);
+    }
+  }
 }
 
 bool is_cluster_body(const FieldDescriptor* body) {
@@ -418,7 +375,7 @@ TEST_CASE("samples: every field keeps its number and type") {
   }
 }
 
-TEST_CASE("samples: every peer message has a sample that passes validation") {
+static void check_peer_messages() {
   for (const FieldDescriptor* body : peer_bodies()) {
     const std::string name = "peer/" + body->name();
     check_wire(name, peer_message(body));
@@ -427,15 +384,18 @@ TEST_CASE("samples: every peer message has a sample that passes validation") {
     CHECK_MESSAGE(check_peer_message(read) == absl::OkStatus(), name);
     if (!is_cluster_body(body)) CHECK_MESSAGE(int(read.body_case()) == body->number(), name);
   }
+  check_wire("peer/hello", filled<pb::PeerHello>());
+  check_wire("peer/welcome", filled<pb::PeerWelcome>());
 }
 
-TEST_CASE("samples: the short form of a message expands to its full sample and round-trips") {
+// The short form of a message expands to its full sample.
+static void check_short_forms() {
   for (const FieldDescriptor* body : peer_bodies()) {
     pb::PeerMessage compact = peer_message(body);
     convert_to_form(WireForm::kShort, &compact);
     if (!compact.has_back_refs()) continue;
     const std::string name = "peer/" + body->name() + ".short";
-    const Sample sample = sample_of(name, "", pb::PeerMessage(), compact.SerializeAsString());
+    const Sample sample = sample_of(name, "", compact.SerializeAsString());
     pb::PeerMessage read;
     REQUIRE(read_peer_message(sample.bytes, &read).ok());
     CHECK(read.SerializeAsString() ==
@@ -445,12 +405,7 @@ TEST_CASE("samples: the short form of a message expands to its full sample and r
   }
 }
 
-TEST_CASE("samples: connection handshake messages") {
-  check_wire("peer/hello", filled<pb::PeerHello>());
-  check_wire("peer/welcome", filled<pb::PeerWelcome>());
-}
-
-TEST_CASE("samples: every client request and response") {
+static void check_client_messages() {
   for (const Descriptor* type : {pb::Request::descriptor(), pb::Response::descriptor()}) {
     const auto* bodies = type->FindOneofByName("body");
     for (int i = 0; i < bodies->field_count(); ++i) {
@@ -464,7 +419,7 @@ TEST_CASE("samples: every client request and response") {
   check_wire("client/CausalToken", filled<pb::CausalToken>());
 }
 
-TEST_CASE("samples: on-disk records and their keys") {
+static void check_records() {
   const PlacementId id{3, 5};
   const crdt::ReplicaId replica{1, 16, 0x100000001};
   pb::NodeRecord node = filled<pb::NodeRecord>();
@@ -486,7 +441,7 @@ TEST_CASE("samples: on-disk records and their keys") {
   }
 }
 
-TEST_CASE("samples: configurations with and without features round-trip") {
+static void check_configurations() {
   const std::string key = vnode::configuration_record_key();
   for (const auto& [name, example] : {std::pair{"disk/configuration", sample_configuration()},
                                       std::pair{"disk/configuration.features", with_features()},
@@ -501,8 +456,13 @@ TEST_CASE("samples: configurations with and without features round-trip") {
   }
 }
 
-TEST_CASE("samples: the directory has no unused sample") {
-  if (seen().empty()) return;  // this test case was run on its own
+// One test case, because only all checks together show that a file is unused.
+TEST_CASE("samples: every record and message round-trips, and no sample is unused") {
+  check_peer_messages();
+  check_short_forms();
+  check_client_messages();
+  check_records();
+  check_configurations();
   for (const auto& file : std::filesystem::recursive_directory_iterator(kSamplesDir)) {
     if (!file.is_regular_file()) continue;
     const std::string name = std::filesystem::relative(file.path(), kSamplesDir).string();
