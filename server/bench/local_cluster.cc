@@ -2,9 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <netinet/in.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -19,25 +17,9 @@
 
 #include "server/bench/bench_client.h"
 #include "server/bench/bench_nodes.h"
+#include "server/bench/free_port.h"
 
 namespace vordb::server {
-namespace {
-
-// Returns at most `count` ports. Concurrent runs begin their search at different ones.
-std::vector<uint16_t> find_free_ports(size_t count) {
-  std::vector<uint16_t> ports;
-  for (int i = 0; i < 1000 && ports.size() < count; ++i) {
-    const auto port = uint16_t(24000 + (getpid() * 37 + i) % 1000);
-    const sockaddr_in address{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}};
-    const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0)
-      ports.push_back(port);
-    close(fd);
-  }
-  return ports;
-}
-
-}  // namespace
 
 LocalCluster::LocalCluster(std::string server, std::vector<std::string> flags)
     : server_(std::move(server)), flags_(std::move(flags)) {}
@@ -52,9 +34,12 @@ absl::Status LocalCluster::start(size_t count) {
   if (access(server_.c_str(), X_OK) != 0)
     return absl::InvalidArgumentError(fmt::format(
         "cannot run {}: {}; build vordb, or pass --server", server_, std::strerror(errno)));
-  const std::vector<uint16_t> ports = find_free_ports(3 * count);
-  if (ports.size() < 3 * count)
-    return absl::InternalError("too few ports from 24000 to 24999 are free; stop other runs");
+  std::vector<uint16_t> ports;
+  while (ports.size() < 3 * count) {
+    const absl::StatusOr<uint16_t> port = reserve_free_port();
+    if (!port.ok()) return port.status();
+    ports.push_back(*port);
+  }
   const char* const parent = std::getenv("TMPDIR");
   std::string directory = fmt::format("{}/vordb-bench.XXXXXX", parent && *parent ? parent : "/tmp");
   if (mkdtemp(directory.data()) == nullptr)

@@ -12,7 +12,7 @@
 
 namespace vordb::server {
 
-// The nodes inherit the environment, listen on free loopback ports from 24000 to 24999, and keep
+// The nodes inherit the environment, listen on free loopback ports, and keep
 // their data and logs in a new directory under TMPDIR. They are killed when the thread that started
 // them exits.
 class LocalCluster {

@@ -1,13 +1,10 @@
 #include "server/process_tests/process_harness.h"
 
-#include <arpa/inet.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <poll.h>
 #include <spawn.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -22,6 +19,7 @@
 #include "core/base/host_port.h"
 #include "core/wire/sanitized_test.h"
 #include "proto/client.pb.h"
+#include "server/bench/free_port.h"
 #include "sim/cli/common/process.h"
 
 namespace vordb::server {
@@ -117,46 +115,10 @@ bool poll_until(int timeout_ms, const std::function<bool()>& done) {
   return true;
 }
 
-namespace {
-
-bool is_free(uint16_t port) {
-  const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  address.sin_port = htons(port);
-  const bool bound = bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0;
-  close(fd);
-  return bound;
-}
-
-// Keeps concurrent tests from choosing the port until this process exits, because it looks free
-// whenever its node is down. server/system_tests/harness.py uses the same locks.
-bool reserve(uint16_t port) {
-  const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_un address{AF_UNIX, {}};
-  const char* const end = fmt::format_to(address.sun_path + 1, "vordb-test-port-{}", port);
-  const auto length = socklen_t(end - reinterpret_cast<const char*>(&address));
-  if (bind(fd, reinterpret_cast<sockaddr*>(&address), length) == 0) return true;
-  close(fd);
-  return false;
-}
-
-}  // namespace
-
-// Avoids the ephemeral range (32768 and up), where an outgoing connection could take the port
-// before the node binds it or while the node restarts, and the ports of vordb-bench (from
-// 24000). Concurrent test processes start at different offsets.
 uint16_t free_port() {
-  constexpr int kFirst = 10'000, kCount = 14'000, kPortsPerProcess = 64;
-  static int next = getpid() * kPortsPerProcess % kCount;
-  for (int tries = 0; tries < kCount; ++tries) {
-    const auto port = uint16_t(kFirst + next);
-    next = (next + 1) % kCount;
-    if (is_free(port) && reserve(port)) return port;
-  }
-  FAIL("no port is free");
-  return 0;
+  const absl::StatusOr<uint16_t> port = reserve_free_port();
+  REQUIRE(port.status() == absl::OkStatus());
+  return *port;
 }
 
 ProgramResult run_program(const std::string& name, const std::vector<std::string>& arguments,

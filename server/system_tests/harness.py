@@ -29,8 +29,8 @@ IS_SANITIZED = bool(os.environ.get("SANITIZE"))
 IS_SLOW_BUILD = "thread" in os.environ.get("SANITIZE", "")
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("VORDB_")}
 
-# Below the ephemeral range, so that no outgoing connection takes a port while its node is down.
-_ports = iter(random.sample(range(5100, 9900), 1000))
+# The range and the locks are those of server/bench/free_port.h.
+_ports = iter(random.sample(range(10_000, 24_000), 1000))
 
 
 def reserve(port):
@@ -49,7 +49,7 @@ def is_listening(port):
 
 def free_port():
     for port in _ports:
-        if not is_listening(port) and reserve(port):
+        if reserve(port) and not is_listening(port):
             return port
     raise RuntimeError("no free port")
 
