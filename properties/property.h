@@ -3,7 +3,7 @@
 // check_property() runs a body on many generated inputs. On failure it shrinks the input, fails the
 // test with the smallest counterexample found, and prints a command that reproduces it.
 //   VORDB_PROPERTY_CASES   inputs per property; default 1,000
-//   VORDB_PROPERTY_SEED    selects the inputs; default: derived from the commit
+//   VORDB_PROPERTY_SEED    selects the inputs; default: first_test_seed()
 // In a body, generate values with below() and between(), and check them with RC_ASSERT.
 #pragma once
 
@@ -18,7 +18,7 @@
 #include <rapidcheck.h>
 #include <rapidcheck/detail/TestListenerAdapter.h>
 
-#include "sim/replay/fresh_seed_test.h"
+#include "sim/replay/seed_test.h"
 
 namespace vordb::properties {
 
@@ -34,7 +34,7 @@ inline bool has_large_sample() { return property_cases() >= 1000; }
 inline uint64_t property_seed() {
   static const uint64_t seed = std::getenv("VORDB_PROPERTY_SEED")
                                    ? sim::number_from_environment("VORDB_PROPERTY_SEED", 0)
-                                   : sim::first_fresh_seed();
+                                   : sim::first_test_seed();
   return seed;
 }
 

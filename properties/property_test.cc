@@ -15,8 +15,8 @@ TEST_CASE("failing property: it's run by other tests, as a child" * doctest::ski
 }
 
 std::string run_failing(const std::string& command) {
-  return capture_output("unset VORDB_PROPERTY_SEED VORDB_PROPERTY_CASES; ! " + command +
-                        " --no-skip 2>&1");
+  return capture_output("unset VORDB_TEST_SEED VORDB_PROPERTY_SEED VORDB_PROPERTY_CASES; ! " +
+                        command + " --no-skip 2>&1");
 }
 
 std::string run_with(const std::string& environment) {
@@ -31,14 +31,14 @@ std::string rest_of_line(const std::string& text, const std::string& prefix) {
   return text.substr(begin, text.find('\n', begin) - begin);
 }
 
-TEST_CASE("property settings: the seed comes from the commit, and the printed command reproduces") {
-  const std::string seed = std::to_string(sim::first_fresh_seed());
+TEST_CASE("property settings: the seed is fixed, and the printed command reproduces") {
   const std::string by_default = rest_of_line(run_with(""), "input=");
-  CHECK(rest_of_line(run_with("VORDB_PROPERTY_SEED=" + seed), "input=") == by_default);
+  CHECK(rest_of_line(run_with("VORDB_PROPERTY_SEED=5001"), "input=") == by_default);
 
   const std::string output = run_with("VORDB_PROPERTY_SEED=7");
   const std::string input = rest_of_line(output, "input=");
   CHECK(input != by_default);
+  CHECK(rest_of_line(run_with("VORDB_TEST_SEED=7"), "input=") == input);
   CHECK(rest_of_line(run_failing(rest_of_line(output, "reproduce with ")), "input=") == input);
   CHECK(!output.contains("seed="));  // RapidCheck's own, unused seed
 }

@@ -11,7 +11,7 @@
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
-steps=(asan asan_long tsan fuzz disk headers analyze lto rocksdb proofs properties explore canary seeds histories many
+steps=(tests asan asan_long tsan fuzz disk headers analyze lto rocksdb proofs properties explore canary seeds histories many
   mutants page backup upgrade redis redis_applications redis_soak sites console monitoring package containers compilers bench soak fresh)
 out=build/nightly
 
@@ -34,6 +34,9 @@ build() {
 
 # tests COMMAND...: runs a ctest command with a limit of 20 minutes per test.
 tests() { limited 7200 "$@" -j "$jobs" --timeout 1200 --output-on-failure --no-tests=error; }
+
+# The tests of `make test-all`, on new seeds.
+step_tests() { VORDB_TEST_SEED=$(first_seed) limited 14400 make test-all JOBS="$jobs"; }
 
 step_asan() { scripts/install_deps.sh llvm && build asan && tests ctest --test-dir build/asan -LE '^long$'; }
 
@@ -79,7 +82,7 @@ step_disk() {
     return 1
   fi
   build release server_test &&
-    VORDB_DISK_FAULT_SECONDS=$((seconds / 3)) limited $((seconds + 600)) \
+    VORDB_TEST_SEED=$(first_seed) VORDB_DISK_FAULT_SECONDS=$((seconds / 3)) limited $((seconds + 600)) \
       ctest --test-dir build/release -R '^server: disk faults: ' --verbose --no-tests=error
 }
 

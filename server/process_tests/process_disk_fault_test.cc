@@ -17,7 +17,7 @@
 #include "server/process_tests/cluster_harness.h"
 #include "server/process_tests/disk_fault_injector.h"
 #include "server/process_tests/model_client.h"
-#include "sim/replay/fresh_seed_test.h"
+#include "sim/replay/seed_test.h"
 
 namespace vordb::server::process_disk_fault_test {
 namespace {
@@ -181,7 +181,7 @@ class FaultTest {
   }
 
   const uint64_t seed_ =
-      sim::number_from_environment("VORDB_DISK_FAULT_SEED", sim::first_fresh_seed());
+      sim::number_from_environment("VORDB_DISK_FAULT_SEED", sim::first_test_seed());
   std::mt19937_64 random_{seed_};
   Cluster cluster_;
   const std::string durability_;
@@ -241,7 +241,7 @@ TEST_CASE("a power loss leaves a buffered node with a prefix that includes all s
     if (disk.faults().delayed_syncs < 2) synced = written;
     return disk.faults().delayed_syncs >= 4;
   }));
-  disk.cut_power(sim::first_fresh_seed());
+  disk.cut_power(sim::first_test_seed());
   disk.clear_faults();
   node.start();
   const auto status_of = [&](int key) {

@@ -22,6 +22,7 @@
 #include "proto/client.pb.h"
 #include "server/common/version.h"
 #include "server/process_tests/cluster_harness.h"
+#include "sim/replay/seed_test.h"
 
 namespace vordb::server::process_recorder_test {
 namespace {
@@ -447,7 +448,7 @@ void kill_at_random_moments(int kills) {
   const TempDir dir;
   NodeProcess node(dir.path() + "/data", {"--shards", "2", "--cache_size_mb", "4", "--recorder_mb",
                                           "16", "--durability", "buffered"});
-  std::mt19937_64 random(std::random_device{}());
+  std::mt19937_64 random(sim::first_test_seed());
   for (int kill = 0; kill < kills; ++kill) {
     node.start();
     std::thread load([client = node.client(), size = 1 + random() % 40'000]() mutable {

@@ -2,7 +2,6 @@
 
 import contextlib
 import itertools
-import random
 import re
 import signal
 import socket
@@ -257,12 +256,12 @@ class ClusterTest(RedisTest):
 
     def test_rename_loses_no_concurrent_write(self):
         a, b, _ = self.start()
-        added = itertools.count()
+        added, pauses = itertools.count(), itertools.cycle([1, 1, 2, 10])
 
         def add():  # the pauses scale with the machine's speed, so that some are long enough for a RENAME
             start = time.monotonic()
             b.call("SADD", "source", next(added))
-            time.sleep((time.monotonic() - start) * random.choice([1, 1, 2, 10]))
+            time.sleep((time.monotonic() - start) * next(pauses))
 
         with Workers(1, add):
             wait_until("the source exists", lambda: a.call("EXISTS", "source"))

@@ -1,12 +1,12 @@
 // Random walks through every model; none may violate the quorum guarantees. VORDB_WALKS sets the
-// number of walks. VORDB_WALK sets the first seed, which by default changes with each commit.
+// number of walks. VORDB_WALK sets the first seed.
 #include "sim/explore/models.h"
 
 #include <doctest/doctest.h>
 
 #include "sim/explore/paxos_walk.h"
 #include "sim/explore/random_walk.h"
-#include "sim/replay/fresh_seed_test.h"
+#include "sim/replay/seed_test.h"
 
 namespace models_test {
 
@@ -25,8 +25,7 @@ std::string text_of(const std::vector<std::string>& timeline) {
 // Returns the number of walks.
 template <typename Walk, typename Count>
 uint64_t run_walks(Walk walk, Count count) {
-  const uint64_t requested = vordb::sim::number_from_environment("VORDB_WALK", 0, 1);
-  const uint64_t first = requested != 0 ? requested : vordb::sim::first_fresh_seed();
+  const uint64_t first = sim::number_from_environment("VORDB_WALK", sim::first_test_seed(), 1);
   const uint64_t walks = vordb::sim::number_from_environment("VORDB_WALKS", 200, 1);
   for (uint64_t seed = first; seed < first + walks; ++seed) {
     const auto result = walk(seed);

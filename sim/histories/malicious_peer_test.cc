@@ -28,7 +28,7 @@
 #include "sim/histories/cluster_harness.h"
 #include "sim/histories/fuzz_target_checker_test.h"
 #include "sim/histories/peer_message_fuzzer.h"
-#include "sim/replay/fresh_seed_test.h"
+#include "sim/replay/seed_test.h"
 
 namespace malicious_peer_test {
 
@@ -419,18 +419,17 @@ TEST_CASE("malicious peer: no fuzzed message of any type breaks a node") {
   }
 }
 
-TEST_CASE("malicious peer: fuzzing with fresh seeds breaks no node") {
-  const uint64_t first = sim::first_fresh_seed();
-  check_coverage(run_fuzzer(first, Forgery::kDataOnly, kMutations), "fresh seed");
-  check_coverage(run_fuzzer(first + 1, Forgery::kAny, kMutations), "fresh seed");
+TEST_CASE("malicious peer: fuzzing from the test seed breaks no node") {
+  const uint64_t first = sim::first_test_seed();
+  check_coverage(run_fuzzer(first, Forgery::kDataOnly, kMutations), "test seed");
+  check_coverage(run_fuzzer(first + 1, Forgery::kAny, kMutations), "test seed");
 }
 
 // VORDB_HOSTILE sets the number of rounds. VORDB_HOSTILE_SEED overrides the first seed.
 TEST_CASE("malicious peer: long run configured by the environment") {
   const uint64_t rounds = sim::number_from_environment("VORDB_HOSTILE", 0, 1);
   if (rounds == 0) return;
-  const uint64_t begin =
-      sim::number_from_environment("VORDB_HOSTILE_SEED", sim::first_fresh_seed());
+  const uint64_t begin = sim::number_from_environment("VORDB_HOSTILE_SEED", sim::first_test_seed());
   for (uint64_t seed = begin; seed - begin < rounds; ++seed) {
     CAPTURE(seed);
     run_fuzzer(seed, seed % 2 == 0 ? Forgery::kDataOnly : Forgery::kAny, kMutations);

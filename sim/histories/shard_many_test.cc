@@ -8,7 +8,7 @@
 
 #include "core/cluster/config/configuration.h"
 #include "sim/histories/cluster_harness.h"
-#include "sim/replay/fresh_seed_test.h"
+#include "sim/replay/seed_test.h"
 
 namespace shard_many_test {
 

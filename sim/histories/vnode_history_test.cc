@@ -6,7 +6,7 @@
 #include <string>
 
 #include "sim/histories/vnode_history.h"
-#include "sim/replay/fresh_seed_test.h"
+#include "sim/replay/seed_test.h"
 
 namespace vnode_history_test {
 
@@ -18,7 +18,7 @@ using vordb::sim::run_history;
 namespace {
 
 constexpr uint64_t kFixedSeeds = 100;
-constexpr uint64_t kFreshSeeds = 150;
+constexpr uint64_t kTestSeeds = 150;
 constexpr uint64_t kMaxFailures = 5;
 
 HistoryStats run(const HistoryProfile& profile, uint64_t first, uint64_t seeds,
@@ -57,7 +57,7 @@ const HistoryProfile& profile(const std::string& name) {
 
 HistoryStats run_profile(const std::string& name) {
   const HistoryProfile& chosen = profile(name);
-  run(chosen, vordb::sim::first_fresh_seed(), kFreshSeeds);
+  run(chosen, vordb::sim::first_test_seed(), kTestSeeds);
   const HistoryStats stats = run(chosen, 1, kFixedSeeds);
   CHECK(stats.restarts > kFixedSeeds);
   CHECK(stats.lost_packets > kFixedSeeds);
@@ -112,7 +112,7 @@ TEST_CASE("histories of three owners: purges and renewals" * doctest::test_suite
 }
 
 // Runs VORDB_HISTORIES histories in total, spread over all profiles or only of
-// VORDB_HISTORY_PROFILE. The first seed is VORDB_HISTORY_SEED, or else derived from the commit.
+// VORDB_HISTORY_PROFILE. The first seed is VORDB_HISTORY_SEED.
 // With a single profile, the run stops at the first failure.
 TEST_CASE("histories of three owners: long run configured by the environment") {
   const uint64_t requested = vordb::sim::number_from_environment("VORDB_HISTORIES", 0, 1);
@@ -121,7 +121,7 @@ TEST_CASE("histories of three owners: long run configured by the environment") {
   const uint64_t profiles = only == nullptr ? history_profiles().size() : 1;
   // By default, start after the seeds that `make test` uses.
   uint64_t first = vordb::sim::number_from_environment("VORDB_HISTORY_SEED", 0);
-  if (first == 0) first = vordb::sim::first_fresh_seed() + kFreshSeeds;
+  if (first == 0) first = vordb::sim::first_test_seed() + kTestSeeds;
   bool found = false;
   for (const HistoryProfile& p : history_profiles()) {
     if (only != nullptr && std::string(only) != p.name) continue;

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/replay/fresh_seed_test.h"
+#include "sim/replay/seed_test.h"
 #include "sim/scenario/scenario_file_test.h"
 
 namespace vordb::sim::replay_test {
@@ -105,8 +105,8 @@ TEST_CASE("replay: reproduces the recorded run") {
   }
 }
 
-TEST_CASE("replay: reproduces the recorded run for fresh seeds" * doctest::test_suite("long")) {
-  const uint64_t first = first_fresh_seed();
+TEST_CASE("replay: reproduces the recorded run for several seeds" * doctest::test_suite("long")) {
+  const uint64_t first = first_test_seed();
   for (uint64_t seed = first; seed < first + 3; ++seed) {
     check_replay("one-node-crashes", seed);
     check_replay("everything", seed);

@@ -2,7 +2,7 @@
 // decoded checkpoints does not change a run.
 #include <doctest/doctest.h>
 
-#include "sim/replay/fresh_seed_test.h"
+#include "sim/replay/seed_test.h"
 #include "sim/scenario/scenario_file_test.h"
 #include "sim/world/world.h"
 
@@ -11,7 +11,7 @@ namespace vordb::sim::checkpoint_test {
 void check_reloads(const std::vector<std::string>& scenarios) {
   constexpr uint64_t kMaxEvents = 40'000;
   constexpr uint64_t kReloadInterval = 499;
-  const uint64_t seed = first_fresh_seed();
+  const uint64_t seed = first_test_seed();
   for (const std::string& name : scenarios) {
     CAPTURE(name);
     const Scenario scenario = load_scenario(name, {});

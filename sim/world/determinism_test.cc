@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/replay/fresh_seed_test.h"
+#include "sim/replay/seed_test.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/world.h"
 
@@ -107,7 +107,7 @@ void check_clang(const Subject& subject) {
   REQUIRE_MESSAGE(
       program != nullptr,
       "set VORDB_SIM_CLANG to a vordb-sim built with Clang -O0; `make test-all` sets it");
-  const uint64_t first = first_fresh_seed();
+  const uint64_t first = first_test_seed();
   std::string command = std::string(program) + " swarm " + path_of(subject) + " --seeds " +
                         std::to_string(first) + ".." +
                         std::to_string(first + subject.clang_seeds - 1) + " --jobs 2 --json";
@@ -122,8 +122,7 @@ void check_clang(const Subject& subject) {
                   seed["seed"].get<uint64_t>());
 }
 
-TEST_CASE("determinism: Clang -O0 gives the same hashes for fresh seeds" *
-          doctest::test_suite("long")) {
+TEST_CASE("determinism: Clang -O0 gives the same hashes" * doctest::test_suite("long")) {
   check_clang(kOneNode);
 }
 

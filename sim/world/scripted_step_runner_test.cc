@@ -4,7 +4,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "sim/replay/fresh_seed_test.h"
+#include "sim/replay/seed_test.h"
 #include "sim/scenario/scenario_file_test.h"
 #include "sim/world/world.h"
 
@@ -47,7 +47,7 @@ std::string run_steps(const std::string& steps) {
 }  // namespace
 
 TEST_CASE("timeline: the examples pass") {
-  const uint64_t first = first_fresh_seed();
+  const uint64_t first = first_test_seed();
   for (const auto& file :
        std::filesystem::directory_iterator(VORDB_SOURCE_DIR "/scenarios/examples")) {
     const Scenario scenario = load_scenario("examples/" + file.path().stem().string(), {});
@@ -233,7 +233,7 @@ TEST_CASE("timeline: scripted faults combine with random clients and faults") {
           {"at_ms": 1500, "do": "heal"},
           {"at_ms": 1600, "do": "restart", "node": "n2"},
           {"at_ms": 2500, "do": "lose_disk", "node": "n0"}])"}});
-  CHECK(violation_of(scenario, first_fresh_seed()) == "");
+  CHECK(violation_of(scenario, first_test_seed()) == "");
 }
 
 TEST_CASE("timeline: an error identifies the offending step") {

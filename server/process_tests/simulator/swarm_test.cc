@@ -1,13 +1,13 @@
-// End-to-end simulation tests: regression seeds, and swarms of fresh seeds derived from the commit
-// hash. vordb-sim exits with a nonzero status on a violation, and if a property was never
-// exercised.
+// End-to-end simulation tests: regression seeds and swarms. vordb-sim exits with a nonzero status
+// on a violation, and if a property was never exercised.
 #include <doctest/doctest.h>
 
+#include <fstream>
 #include <string>
 
 #include "core/wire/sanitized_test.h"
 #include "server/process_tests/process_harness.h"
-#include "sim/replay/fresh_seed_test.h"
+#include "sim/replay/seed_test.h"
 
 namespace vordb::server::swarm_test {
 namespace {
@@ -28,8 +28,8 @@ void check_passes(const std::string& arguments, const std::string& scenario = "o
                 arguments, ": status ", result.exit_status, "\n", result.out, result.err);
 }
 
-std::string fresh_seeds(uint64_t from, uint64_t count) {
-  const uint64_t first = sim::first_fresh_seed() + from;
+std::string test_seeds(uint64_t from, uint64_t count) {
+  const uint64_t first = sim::first_test_seed() + from;
   return " --seeds " + std::to_string(first) + ".." + std::to_string(first + count - 1);
 }
 
@@ -41,48 +41,46 @@ size_t count_of(const std::string& text, const std::string& part) {
 
 // Sanitized builds are ten times slower and run only ten seeds, too few for full coverage.
 void check_hundred(uint64_t from) {
-  if (kSanitized) return check_passes("--set duration_ms=3000 --jobs 2" + fresh_seeds(from, 10));
+  if (kSanitized) return check_passes("--set duration_ms=3000 --jobs 2" + test_seeds(from, 10));
   // At the scenario's interval, these short runs would have so few sync failures that occasionally
   // none takes effect.
   const std::string arguments =
       "--set duration_ms=3000 --set faults.sync_failure_every_ms=1000 --jobs 2" +
-      fresh_seeds(from, 100);
+      test_seeds(from, 100);
   const ProgramResult result = swarm(arguments, "one-node-crashes");
   CHECK_MESSAGE(result.exit_status == 0, arguments, ": status ", result.exit_status, "\n",
                 result.out, result.err);
 }
 
-TEST_CASE("swarm: 100 fresh seeds of one node under crashes and disk faults" *
+TEST_CASE("swarm: 100 seeds of one node under crashes and disk faults" *
           doctest::test_suite("long")) {
   check_hundred(0);
 }
 
-TEST_CASE("swarm: 100 more fresh seeds of one node" * doctest::test_suite("long")) {
-  check_hundred(100);
-}
+TEST_CASE("swarm: 100 more seeds of one node" * doctest::test_suite("long")) { check_hundred(100); }
 
 // Each scenario gets a few seeds of its own, because equal seeds would select the same faults and
 // fault points. Full property coverage is left to the nightly run.
-static void check_fresh_seeds(uint64_t from, std::initializer_list<const char*> scenarios) {
+static void check_scenarios(uint64_t from, std::initializer_list<const char*> scenarios) {
   constexpr uint64_t kSeeds = 6;
   for (const char* scenario : scenarios) {
-    check_passes("--set duration_ms=4000 --jobs 2" + fresh_seeds(from, kSeeds), scenario);
+    check_passes("--set duration_ms=4000 --jobs 2" + test_seeds(from, kSeeds), scenario);
     from += kSeeds;
   }
 }
 
-TEST_CASE("swarm: fresh seeds of the cluster scenarios pass" * doctest::test_suite("long")) {
-  check_fresh_seeds(0, {"three-node-crashes", "partitions", "clocks-and-disks", "ttl-and-deletes",
-                        "membership-churn", "buckets", "bootstrap", "users"});
+TEST_CASE("swarm: the cluster scenarios pass" * doctest::test_suite("long")) {
+  check_scenarios(0, {"three-node-crashes", "partitions", "clocks-and-disks", "ttl-and-deletes",
+                      "membership-churn", "buckets", "bootstrap", "users"});
 }
 
-TEST_CASE("swarm: fresh seeds of the chaos scenarios pass" * doctest::test_suite("long")) {
-  check_fresh_seeds(
+TEST_CASE("swarm: the chaos scenarios pass" * doctest::test_suite("long")) {
+  check_scenarios(
       48, {"everything", "kill", "partition-delay", "combined", "permanent-faults", "large-set"});
 }
 
 TEST_CASE("swarm: no request waits for a timer while nothing fails" * doctest::test_suite("long")) {
-  check_passes("--jobs 2" + fresh_seeds(0, 10), "healthy");
+  check_passes("--jobs 2" + test_seeds(0, 10), "healthy");
 }
 
 TEST_CASE("swarm: counters and sets survive lost records" * doctest::test_suite("long")) {
@@ -105,10 +103,9 @@ TEST_CASE("swarm: backups include the recent writes of all sites") {
   check_passes("--jobs 2 --seeds 1..60", "backups");
 }
 
-TEST_CASE("swarm: fresh seeds recover from a hot key and from overload" *
-          doctest::test_suite("long")) {
+TEST_CASE("swarm: nodes recover from a hot key and from overload" * doctest::test_suite("long")) {
   for (const char* scenario : {"hot-key", "overload", "large-values"})
-    check_passes("--jobs 2" + fresh_seeds(0, 6), scenario);
+    check_passes("--jobs 2" + test_seeds(0, 6), scenario);
 }
 
 TEST_CASE("run: the three chaos scenarios pass with full coverage at their default seeds" *
@@ -118,6 +115,20 @@ TEST_CASE("run: the three chaos scenarios pass with full coverage at their defau
                                              VORDB_SOURCE_DIR + "/scenarios/" + scenario + ".json");
     CHECK_MESSAGE(result.exit_status == 0, scenario, "\n", result.out, result.err);
   }
+}
+
+TEST_CASE("run: the seeds that have found a bug pass") {
+  std::ifstream list(VORDB_SOURCE_DIR "/scenarios/regression_seeds.txt");
+  size_t runs = 0;
+  for (std::string line; std::getline(list, line);) {
+    if (line.empty() || line.starts_with('#')) continue;
+    const ProgramResult result = run_command(
+        "cd '" VORDB_SOURCE_DIR "/scenarios' && '" VORDB_BIN_DIR "/vordb-sim' run " + line);
+    CHECK_MESSAGE((result.exit_status == 0 || result.exit_status == kUnderTested), line, "\n",
+                  result.out, result.err);
+    ++runs;
+  }
+  CHECK(runs > 0);
 }
 
 TEST_CASE("swarm: drawn scenarios pass") {

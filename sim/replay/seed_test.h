@@ -1,10 +1,6 @@
-// Seeds for randomized tests, derived from the commit hash: each commit tests new seeds, and its
-// results are reproducible.
+// Seeds for randomized tests. They are fixed, so that one tree always gives the same result.
 #pragma once
 
-#include <stdio.h>
-
-#include <array>
 #include <charconv>
 #include <cstdint>
 #include <cstdlib>
@@ -29,20 +25,11 @@ inline uint64_t number_from_environment(const std::string& name, uint64_t fallba
   return number;
 }
 
-inline uint64_t first_fresh_seed() {
-  constexpr uint64_t kFallbackSeed = 5001;
-  const std::string command =
-      "git -C '" + std::string(VORDB_SOURCE_DIR) + "' rev-parse HEAD 2>/dev/null";
-  std::array<char, 64> hash{};
-  FILE* git = popen(command.c_str(), "r");
-  const bool has_commit = git != nullptr && fgets(hash.data(), int(hash.size()), git) != nullptr;
-  if (git != nullptr) pclose(git);
-  if (!has_commit) {
-    MESSAGE("cannot determine the commit; fresh seeds start at ", kFallbackSeed);
-    return kFallbackSeed;
-  }
-  const uint64_t first = std::strtoull(std::string(hash.data(), 8).c_str(), nullptr, 16);
-  MESSAGE("fresh seeds for this commit start at ", first);
+// The nightly run sets VORDB_TEST_SEED to test new seeds. The bound leaves room for consecutive
+// ones.
+inline uint64_t first_test_seed() {
+  const uint64_t first = number_from_environment("VORDB_TEST_SEED", 5001, 1, UINT64_MAX / 2);
+  MESSAGE("VORDB_TEST_SEED=", first);
   return first;
 }
 
