@@ -154,7 +154,7 @@ def make_page(verification):
     return f"""# Verification results
 
 `make verify` wrote this page for the code of commit `{verification.commit}`. All layers run the production code. [CI](ci.md) repeats parts
-of them for every commit, with new seeds. Failures: {'; '.join(verification.failures) or 'none'}.
+of them for every commit, with fixed seeds. Failures: {'; '.join(verification.failures) or 'none'}.
 {repeated}
 | Layer | Result |
 |---|---|
