@@ -1,5 +1,5 @@
 // A binary encoding for any type with a field table (core/base/fields.h). It has no tags and no
-// versioning: only a build with the same add_schema() result as the writer can decode the bytes. It
+// versioning: only a build with the same kSchemaHash as the writer can decode the bytes. It
 // is used for flight recordings, never for the store or the network.
 #pragma once
 
@@ -17,6 +17,7 @@
 
 #include "absl/status/status.h"
 #include "core/base/fields.h"
+#include "core/base/split_mix.h"
 
 namespace vordb {
 
@@ -106,7 +107,8 @@ using Target = std::remove_cvref_t<decltype(*std::declval<const T&>())>;
 template <typename T>
 void encode_fields(const T& value, ByteWriter& out) {
   if constexpr (HasFields<T>) {
-    for_each_field([&](const char*, const auto& field) { encode_fields(field, out); }, value);
+    static_assert(FieldAccess::is_complete<T>(), "VORDB_FIELDS table omits a field");
+    FieldAccess::for_each<T>([&](const char*, auto member) { encode_fields(value.*member, out); });
   } else if constexpr (fields::Stateless<T>) {
   } else if constexpr (fields::kIsCow<T>) {
     encode_fields(*value, out);
@@ -139,7 +141,7 @@ void encode_fields(const T& value, ByteWriter& out) {
   }
 }
 
-// Inlining this function or add_schema() into their many instantiations would slow down the build.
+// Inlining this function into its many instantiations would slow down the build.
 template <typename T>
 [[gnu::cold, gnu::noinline]] void decode_fields(ByteReader& in, T& value);
 
@@ -221,38 +223,62 @@ void decode_fields(ByteReader& in, T& value) {
   }
 }
 
-// Adds the structure of T to the fingerprint: field names, container shapes and integer widths.
+// A hash of names and numbers that the compiler can compute, so that it generates no code for the
+// hundreds of types in a shard.
+class SchemaHash {
+ public:
+  constexpr void add(uint64_t number) {
+    hash_ ^= number;
+    hash_ = split_mix(hash_);
+  }
+  constexpr void add(std::string_view name) {
+    for (const char c : name) add(uint64_t{uint8_t(c)});
+    add(name.size());
+  }
+  constexpr uint64_t value() const { return hash_; }
+
+ private:
+  uint64_t hash_ = 0;
+};
+
 template <typename T>
-[[gnu::cold, gnu::noinline]] void add_schema(Fingerprint& schema) {
-  const auto add = [&](std::string_view text) { schema.add(text); };
+constexpr uint64_t compute_schema_hash();
+
+// A hash of the structure of T: field names, container shapes and integer widths.
+template <typename T>
+inline constexpr uint64_t kSchemaHash = compute_schema_hash<T>();
+
+template <typename T>
+constexpr uint64_t compute_schema_hash() {
+  SchemaHash schema;
   if constexpr (HasFields<T>) {
     FieldAccess::for_each<T>(
         [&]<typename Struct, typename Value>(const char* name, Value Struct::*) {
-          add(name);
-          add_schema<Value>(schema);
+          schema.add(name);
+          schema.add(kSchemaHash<Value>);
         });
   } else if constexpr (fields::Stateless<T>) {
   } else if constexpr (fields::Integer<T> || std::is_same_v<T, unsigned __int128>) {
     schema.add(sizeof(T));
   } else if constexpr (std::is_same_v<T, std::string> || fields::Message<T> || fields::Status<T>) {
-    add("bytes");
+    schema.add("bytes");
   } else if constexpr (fields::kIsVariant<T>) {
-    add("variant");
+    schema.add("variant");
     [&]<typename... Each>(std::variant<Each...>*) {
-      (add_schema<Each>(schema), ...);
+      (schema.add(kSchemaHash<Each>), ...);
     }(static_cast<T*>(nullptr));
   } else if constexpr (fields::Range<T>) {
-    add("range");
-    add_schema<typename T::value_type>(schema);
+    schema.add("range");
+    schema.add(kSchemaHash<typename T::value_type>);
   } else if constexpr (fields::Tuple<T>) {
     [&]<size_t... I>(std::index_sequence<I...>) {
-      (add_schema<std::remove_const_t<std::tuple_element_t<I, T>>>(schema), ...);
+      (schema.add(kSchemaHash<std::remove_const_t<std::tuple_element_t<I, T>>>), ...);
     }(std::make_index_sequence<std::tuple_size_v<T>>());
   } else {
-    add(fields::kIsCow<T> ? "value" : "optional");
-    add_schema<fields::Target<T>>(schema);
+    schema.add(fields::kIsCow<T> ? "value" : "optional");
+    schema.add(kSchemaHash<fields::Target<T>>);
   }
-  add("end");
+  return schema.value();
 }
 
 }  // namespace vordb

@@ -47,13 +47,6 @@ std::string encoded(const Outer& value) {
   return std::string(out.bytes());
 }
 
-template <typename T>
-std::pair<uint64_t, uint64_t> schema_of() {
-  Fingerprint schema;
-  add_schema<T>(schema);
-  return schema.digest();
-}
-
 }  // namespace
 
 TEST_CASE("field codec: decoding restores the value, and rejects every truncation") {
@@ -83,9 +76,9 @@ TEST_CASE("field codec: a sink receives the same bytes in chunks") {
 }
 
 TEST_CASE("field codec: the schema reflects names, widths and shapes") {
-  CHECK(schema_of<std::pair<int64_t, std::vector<int>>>() != schema_of<Inner>());
-  CHECK(schema_of<std::vector<uint32_t>>() != schema_of<std::vector<uint64_t>>());
-  CHECK(schema_of<std::optional<Inner>>() != schema_of<std::vector<Inner>>());
+  CHECK(kSchemaHash<std::pair<int64_t, std::vector<int>>> != kSchemaHash<Inner>);
+  CHECK(kSchemaHash<std::vector<uint32_t>> != kSchemaHash<std::vector<uint64_t>>);
+  CHECK(kSchemaHash<std::optional<Inner>> != kSchemaHash<std::vector<Inner>>);
 }
 
 }  // namespace vordb::field_codec_test

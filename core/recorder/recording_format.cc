@@ -75,16 +75,14 @@ std::string encode_inputs_header(const SegmentHeader& header) {
 }
 
 uint64_t schema_hash() {
-  static const uint64_t hash = [] {
-    Fingerprint schema;
-    Shard::add_checkpoint_schema(schema);
-    add_schema<std::tuple<SegmentHeader, CallArguments, ReadRequest, ReadResult, DiskBacklog, Batch,
-                          ClientReply, ClusterChangeReply, PeerDirectory>>(schema);
-    for (int kind = 0; kind <= int(RecordKind::kCpuTime); ++kind)
-      schema.add(std::string_view(to_string(RecordKind(kind))));
-    return schema.digest().first;
-  }();
-  return hash;
+  SchemaHash schema;
+  schema.add(Shard::checkpoint_schema_hash());
+  schema.add(
+      kSchemaHash<std::tuple<SegmentHeader, CallArguments, ReadRequest, ReadResult, DiskBacklog,
+                             Batch, ClientReply, ClusterChangeReply, PeerDirectory>>);
+  for (int kind = 0; kind <= int(RecordKind::kCpuTime); ++kind)
+    schema.add(to_string(RecordKind(kind)));
+  return schema.value();
 }
 
 }  // namespace vordb::recorder

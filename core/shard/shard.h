@@ -102,21 +102,6 @@ class Shard {
   // This node's member number; 0 until it has joined a cluster.
   NodeNumber node() const;
 
-  // A platform-independent 128-bit hash of all state that affects future behavior. It excludes
-  // metrics, the cache, and the operation IDs of vnodes.
-  std::pair<uint64_t, uint64_t> fingerprint() const;
-  bool operator==(const Shard& other) const;
-  // Calls `visit` for each actor field that differs from `before`, with the field's name and its
-  // index in the actor's field table.
-  using VisitDifference = std::function<void(ActorId, std::string_view field, uint8_t index)>;
-  void diff_fields(const Shard& before, const VisitDifference& visit) const;
-  // Like diff_fields(), but passes the old and new values as text, each truncated to `max_bytes`.
-  using VisitChange = std::function<void(
-      ActorId, std::string_view field, const std::string& old_value, const std::string& new_value)>;
-  void diff_values(const Shard& before, size_t max_bytes, const VisitChange& visit) const;
-  // Calls `visit` for every field of every actor, with its value as text truncated to `max_bytes`.
-  using VisitField = std::function<void(ActorId, std::string_view field, const std::string& value)>;
-  void describe(size_t max_bytes, const VisitField& visit) const;
   // Returns the state of the receiving actor that determines how it handles this message
   // (sim/machine/message_table.h). The message must have passed check_peer_message().
   ReceiverState receiver_state(const Addressing& addressing, const pb::PeerMessage& message) const;
@@ -132,10 +117,28 @@ class Shard {
   // Frees a small part of a checkpoint's cache, because freeing all at once could take tens of
   // milliseconds. Returns false once nothing is left. The checkpoint can then only be destroyed.
   bool release_cache_pages();
+  // A hash of the layout of encoded checkpoints (core/base/field_codec.h).
+  static uint64_t checkpoint_schema_hash();
+
+  // ---- Only for the simulator and the tests, which link core/shard/testing/shard_inspection.cc.
+
   // Returns the shard from which a checkpoint was encoded, or nullopt if `bytes` are malformed.
   static std::optional<Shard> decode(std::string_view bytes);
-  // Adds the layout of encoded checkpoints to the hash `schema` (core/base/field_codec.h).
-  static void add_checkpoint_schema(Fingerprint& schema);
+  // A platform-independent 128-bit hash of all state that affects future behavior. It excludes
+  // metrics, the cache, and the operation IDs of vnodes.
+  std::pair<uint64_t, uint64_t> fingerprint() const;
+  bool operator==(const Shard& other) const;
+  // Calls `visit` for each actor field that differs from `before`, with the field's name and its
+  // index in the actor's field table.
+  using VisitDifference = std::function<void(ActorId, std::string_view field, uint8_t index)>;
+  void diff_fields(const Shard& before, const VisitDifference& visit) const;
+  // Like diff_fields(), but passes the old and new values as text, each truncated to `max_bytes`.
+  using VisitChange = std::function<void(
+      ActorId, std::string_view field, const std::string& old_value, const std::string& new_value)>;
+  void diff_values(const Shard& before, size_t max_bytes, const VisitChange& visit) const;
+  // Calls `visit` for every field of every actor, with its value as text truncated to `max_bytes`.
+  using VisitField = std::function<void(ActorId, std::string_view field, const std::string& value)>;
+  void describe(size_t max_bytes, const VisitField& visit) const;
 
  private:
   struct Impl;
