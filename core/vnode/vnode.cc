@@ -12,6 +12,13 @@
 
 namespace vordb::vnode {
 
+Vnode::Vnode() = default;
+Vnode::Vnode(PlacementId id, const VnodeInit& init, const Configuration& configuration)
+    : state_(id, init, configuration) {}
+Vnode::Vnode(const Vnode&) = default;
+Vnode::Vnode(Vnode&&) noexcept = default;
+Vnode::~Vnode() = default;
+
 absl::Status Vnode::recover(const StoredVnode& stored, Turn& turn) {
   return Recovery({state_, turn}).recover(stored);
 }

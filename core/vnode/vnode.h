@@ -52,11 +52,16 @@ struct StoredVnode;
 
 class Vnode {
  public:
-  Vnode() = default;  // for decoding a checkpoint
+  Vnode();  // for decoding a checkpoint
   // Creates an empty vnode. If an earlier vnode of the placement was dropped, `init.generation`
   // must be higher than that vnode's.
-  Vnode(PlacementId id, const VnodeInit& init, const Configuration& configuration)
-      : state_(id, init, configuration) {}
+  Vnode(PlacementId id, const VnodeInit& init, const Configuration& configuration);
+  // These are not inline, so that the code of the state's containers is compiled only once.
+  Vnode(const Vnode&);
+  Vnode(Vnode&&) noexcept;
+  Vnode& operator=(const Vnode&) = default;
+  Vnode& operator=(Vnode&&) = default;
+  ~Vnode();
 
   // Restores the state that was stored before the restart, using blocking reads. Call only at
   // startup. Returns Unavailable on an I/O error; a corrupt index only marks the vnode as corrupt.
