@@ -1,6 +1,9 @@
 // Asynchronous logging to standard error. A slow reader of the log never delays requests: the
 // oldest queued lines are dropped instead. A blocked reader delays process exit by at most a
 // second.
+//
+// Pass a logger the result of fmt::format(), which is in the shared library. The logger's own
+// formatting overloads would compile all of fmt into each caller.
 #pragma once
 
 #include <memory>

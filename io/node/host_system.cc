@@ -46,10 +46,8 @@ ProcessUsage HostSystem::process_usage() {
   return {uint64_t(getpid()), process_resident_bytes(), to_us(cpu.ru_utime), to_us(cpu.ru_stime)};
 }
 
-void HostSystem::log(LogLevel level, std::string_view text) {
-  logger_.log(to_spdlog(level), "{}", text);
-}
+void HostSystem::log(LogLevel level, std::string_view text) { logger_.log(to_spdlog(level), text); }
 
-void HostSystem::audit(std::string_view json) { audit_logger_->info("{}", json); }
+void HostSystem::audit(std::string_view json) { audit_logger_->info(json); }
 
 }  // namespace vordb::io

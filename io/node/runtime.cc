@@ -1,5 +1,6 @@
 #include "io/node/runtime.h"
 
+#include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
 #include <chrono>
@@ -152,7 +153,7 @@ void Runtime::Impl::save_shard_recordings(size_t shard, AdminOutcome outcome,
 void Runtime::Impl::use_cluster_secrets() {
   if (files.secrets().cluster.empty()) return;
   peer_security.set_secrets(files.secrets().cluster);
-  logger->info("accepted cluster secrets: {}", peer_security.accepted_key_names());
+  logger->info(fmt::format("accepted cluster secrets: {}", peer_security.accepted_key_names()));
   if (node) node->peers().reconnect_revoked();
 }
 
@@ -174,10 +175,12 @@ absl::Status Runtime::Impl::open_store() {
   store_options.stall_timeout_ms = options.disk_stall_timeout_ms;
   store_options.buffered = options.node.durability_buffered;
   store_options.accept_log_loss = options.accept_log_loss;
-  store_options.log = [log = logger](std::string_view text) { log->warn("store: {}", text); };
+  store_options.log = [log = logger](std::string_view text) {
+    log->warn(fmt::format("store: {}", text));
+  };
   absl::StatusOr<std::unique_ptr<RocksStore>> opened =
       RocksStore::open(store_options, [log = logger](std::string_view reason) {
-        log->critical("exiting after a disk failure: {}", reason);
+        log->critical(fmt::format("exiting after a disk failure: {}", reason));
         finish_logging(*log);
       });
   if (!opened.ok()) return opened.status();
@@ -190,12 +193,13 @@ void Runtime::Impl::open_recorder_directory() {
   if (options.recorder_mb == 0) return;
   auto opened = RecorderDirectory::open(options.recorder_dir, *logger);
   if (!opened.ok()) {
-    return logger->warn("flight recorder: disabled until the next start: {}; check recorder_dir",
-                        std::string(opened.status().message()));
+    return logger->warn(
+        fmt::format("flight recorder: disabled until the next start: {}; check recorder_dir",
+                    std::string(opened.status().message())));
   }
   recordings = *std::move(opened);
-  logger->info("flight recorder: recording up to {} MiB in {}", options.recorder_mb,
-               recordings->current().string());
+  logger->info(fmt::format("flight recorder: recording up to {} MiB in {}", options.recorder_mb,
+                           recordings->current().string()));
 }
 
 absl::Status Runtime::Impl::start_shards() {
@@ -238,8 +242,9 @@ absl::Status Runtime::Impl::listen_for_redis() {
     if (status.ok() || ports.size() == 1) return status;
   }
   if (!ports.empty()) {
-    logger->warn("the Redis listener is disabled: ports {} to {} are all in use; set redis_port",
-                 ports.front(), ports.back());
+    logger->warn(
+        fmt::format("the Redis listener is disabled: ports {} to {} are all in use; set redis_port",
+                    ports.front(), ports.back()));
   }
   return absl::OkStatus();
 }

@@ -1,5 +1,6 @@
 #include "io/node/security_file_loader.h"
 
+#include <fmt/format.h>
 #include <spdlog/spdlog.h>
 
 #include <filesystem>
@@ -24,7 +25,8 @@ bool is_pipe(const std::string& path) {
 absl::Status SecurityFileLoader::load() {
   for (const std::string& path :
        {paths_.cluster_secret, paths_.admin_secret, paths_.tls_cert, paths_.tls_key}) {
-    if (is_pipe(path)) log_.info("{} is a pipe; a change of its contents needs a restart", path);
+    if (is_pipe(path))
+      log_.info(fmt::format("{} is a pipe; a change of its contents needs a restart", path));
   }
   const std::vector<std::string> problems = load_all();
   return problems.empty() ? absl::OkStatus()
@@ -33,15 +35,16 @@ absl::Status SecurityFileLoader::load() {
 
 bool SecurityFileLoader::reload() {
   for (const std::string& problem : load_all())
-    log_.error("{}; keeping the previously loaded version", problem);
+    log_.error(fmt::format("{}; keeping the previously loaded version", problem));
   return !changed_paths_.empty();
 }
 
 void SecurityFileLoader::log_changes() {
   for (const std::string& path : changed_paths_) {
     if (path == paths_.tls_cert) {
-      log_.info("serving a TLS certificate for {}, valid until {}",
-                secrets_.certificate->names_text(), secrets_.certificate->expiry_text());
+      log_.info(fmt::format("serving a TLS certificate for {}, valid until {}",
+                            secrets_.certificate->names_text(),
+                            secrets_.certificate->expiry_text()));
     }
     audit_.record({"", "", "load", path, "ok"});
   }
@@ -60,8 +63,9 @@ std::vector<std::string> SecurityFileLoader::load_all() {
   const absl::Status usable =
       secrets_.tls ? check_usable(certificate_and_key_.certificate) : absl::OkStatus();
   if (!usable.ok() && !has_logged_unusable_certificate_) {
-    log_.error("the certificate in {} {}: clients will reject this node until it is replaced",
-               paths_.tls_cert, std::string(usable.message()));
+    log_.error(
+        fmt::format("the certificate in {} {}: clients will reject this node until it is replaced",
+                    paths_.tls_cert, std::string(usable.message())));
   }
   has_logged_unusable_certificate_ = !usable.ok();
   return problems;

@@ -1,5 +1,6 @@
 #include "io/recorder/flight_recorder.h"
 
+#include <fmt/format.h>
 #include <spdlog/spdlog.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -105,7 +106,7 @@ void FlightRecorder::poll() {
       stop(status);
     } else if (inputs_ && !std::exchange(stop_reason_, "").empty()) {
       --options_.directory->stopped_shards;
-      logger_->info("flight recorder: shard {} is recording again", options_.shard);
+      logger_->info(fmt::format("flight recorder: shard {} is recording again", options_.shard));
     }
   }
   if (checkpoint_) {
@@ -183,8 +184,9 @@ void FlightRecorder::stop(const absl::Status& error) {
   if (!stop_reason_.empty()) return;
   stop_reason_ = std::string(error.message());
   ++options_.directory->stopped_shards;
-  logger_->warn("flight recorder: shard {} stopped recording and will retry every {} s: {}",
-                options_.shard, kRetryUs / 1'000'000, stop_reason_);
+  logger_->warn(
+      fmt::format("flight recorder: shard {} stopped recording and will retry every {} s: {}",
+                  options_.shard, kRetryUs / 1'000'000, stop_reason_));
 }
 
 absl::Status FlightRecorder::save(const std::string& directory) {

@@ -1,6 +1,7 @@
 #include "io/recorder/recorder_directory.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <spdlog/spdlog.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -73,9 +74,9 @@ absl::Status replace_current(const fs::path& path, spdlog::logger& log) {
     const fs::path crash = next_entry(path, kCrashPrefix);
     fs::rename(current, crash, error);
     if (error) return path_error("rename", current, error);
-    log.warn(
+    log.warn(fmt::format(
         "flight recorder: the previous process did not shut down cleanly; its recording is in {}",
-        crash.string());
+        crash.string()));
     const std::set<uint64_t> crashes = entry_numbers(path, kCrashPrefix);
     for (const uint64_t number : crashes) {
       if (number != *crashes.begin() && number != *crashes.rbegin())
