@@ -7,9 +7,9 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-namespace vordb {
+#include "core/base/json_sax.h"
 
-using Json = nlohmann::json;
+namespace vordb {
 
 // The SAX handler for nlohmann::json. Returning false stops the parse.
 struct FieldReader {
@@ -24,13 +24,13 @@ struct FieldReader {
     }
     return true;
   }
-  bool number_integer(Json::number_integer_t number) { return integer(number); }
-  bool number_unsigned(Json::number_unsigned_t number) {
+  bool number_integer(nlohmann::json::number_integer_t number) { return integer(number); }
+  bool number_unsigned(nlohmann::json::number_unsigned_t number) {
     if (number > uint64_t(std::numeric_limits<int64_t>::max())) return value();
     return integer(int64_t(number));
   }
-  bool number_float(Json::number_float_t, const std::string&) { return value(); }
-  bool binary(Json::binary_t&) { return false; }
+  bool number_float(nlohmann::json::number_float_t, const std::string&) { return value(); }
+  bool binary(nlohmann::json::binary_t&) { return false; }
 
   bool string(std::string& text) {
     if (depth == 2 && in_list) {
@@ -172,13 +172,13 @@ std::optional<std::string> JsonFieldParser::parse(std::string_view text) {
     return invalid_json_at(nul + 1);
   fields_.reserve(names_.size());  // keeps FieldReader::current valid
   FieldReader reader(this);
-  bool valid = Json::sax_parse(text.begin(), text.end(), &reader);
+  bool valid = parse_json_events(text, &reader);
   const bool shortens_numbers = reader.number_overflow;
   if (shortens_numbers) {
     const std::string shorter = with_short_numbers(text);
     fields_.clear();
     reader = FieldReader(this);
-    valid = Json::sax_parse(shorter.begin(), shorter.end(), &reader);
+    valid = parse_json_events(shorter, &reader);
   }
   if (valid) return std::nullopt;
   if (!reader.problem.empty()) return reader.problem;

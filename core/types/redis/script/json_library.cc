@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/escaping.h"
+#include "core/base/json_sax.h"
 #include "core/types/redis/script/sandbox.h"
 
 namespace vordb::redis::lua {
@@ -201,7 +202,7 @@ int json_decode(lua_State* lua) {
   charge_memory(lua, 3 * text.size());
   reserve_cpu(lua, text.size() / 25);  // allows 40 ns per byte
   JsonDecoder decoder(lua);
-  nlohmann::json::sax_parse(replace_line_breaks(text), &decoder);
+  parse_json_events(replace_line_breaks(text), &decoder);
   return 1;
 }
 
