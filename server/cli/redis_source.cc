@@ -3,13 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <regex>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
-#include "core/base/host_port.h"
 #include "core/tool/command_error.h"
 #include "core/types/redis/commands/program.h"
 
@@ -27,18 +24,6 @@ constexpr const char* kMemoryRemedy =
     "Raise the limit during the import with `CONFIG SET maxmemory BYTES`, or import from a "
     "replica.";
 
-std::string percent_decode(const std::string& text) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const bool is_escape = text[i] == '%' && i + 2 < text.size() &&
-                           absl::ascii_isxdigit(uint8_t(text[i + 1])) &&
-                           absl::ascii_isxdigit(uint8_t(text[i + 2]));
-    decoded += is_escape ? char(std::stoi(text.substr(i + 1, 2), nullptr, 16)) : text[i];
-    if (is_escape) i += 2;
-  }
-  return decoded;
-}
-
 void check_transport(const absl::Status& status) {
   if (status.ok()) return;
   throw CommandError(kCliUnreachable, "UNREACHABLE",
@@ -47,25 +32,6 @@ void check_transport(const absl::Status& status) {
 }
 
 }  // namespace
-
-RedisUrl parse_redis_url(const std::string& text) {
-  const std::regex pattern(
-      R"(redis(s?)://(?:(?:([^:@]*):)?(.*)@)?(\[[^\]]+\]|[^:/@]+)(?::(\d{1,5}))?(?:/(\d{0,6}))?)");
-  std::smatch parts;
-  if (text.size() > 4096 || !std::regex_match(text, parts, pattern) ||
-      (parts[5].matched && std::stoi(parts[5]) > 65535)) {
-    fail_usage("the URL is invalid",
-               "Use redis://[[USER:]PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS.");
-  }
-  RedisUrl url;
-  url.uses_tls = parts[1].length() > 0;
-  url.user = percent_decode(parts[2]);
-  if (parts[3].matched) url.password = percent_decode(parts[3]);
-  url.host = without_brackets(parts[4].str());
-  if (parts[5].matched) url.port = uint16_t(std::stoi(parts[5]));
-  if (parts[6].length() > 0) url.database = std::stoi(parts[6]);
-  return url;
-}
 
 void require_redis_success(const redisReply& reply, std::string_view command) {
   if (reply.type != REDIS_REPLY_ERROR) return;
@@ -144,8 +110,13 @@ bool RedisSource::do_reads_affect_eviction() const {
 
 bool RedisSource::has_expiring_fields() const {
   // The names that Redis and Valkey use for the number of such hashes.
-  const std::regex count("(subexpiry|keys_with_volatile_items)=[1-9]");
-  return std::regex_search(info(fmt::format("db{}", database_)), count);
+  const std::string counts = info(fmt::format("db{}", database_));
+  for (const absl::string_view count : absl::StrSplit(counts, ',')) {
+    const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(count, '=');
+    if (parts.first == "subexpiry" || parts.first == "keys_with_volatile_items")
+      return parts.second != "0";
+  }
+  return false;
 }
 
 void RedisSource::require_free_bytes(uint64_t bytes) const {

@@ -16,20 +16,9 @@
 
 #include "core/tool/redis_records.h"
 #include "io/net/client_stream.h"
+#include "server/cli/redis_url.h"
 
 namespace vordb::server {
-
-struct RedisUrl {
-  bool uses_tls = false;
-  std::string user;
-  std::optional<std::string> password;
-  std::string host;
-  uint16_t port = 6379;
-  int database = 0;
-};
-
-// The error does not repeat the URL, which may contain a password.
-RedisUrl parse_redis_url(const std::string& text);
 
 class RedisSource {
  public:
