@@ -40,48 +40,45 @@ include(cmake/version.cmake)
 vordb_proto_library()
 vordb_version_library()
 
-vordb_library(vordb_core core EXCLUDE "/testing/|^core/(node|tool)/" PRECOMPILE ${VORDB_CORE_HEADERS}
+vordb_library(vordb_core core EXCLUDE "/testing/|^core/(node|tool)/"
   PUBLIC vordb_proto xxhash::xxhash sodium::sodium lua_bitop::lua_bitop lua::lua OpenSSL::Crypto
          nlohmann_json::nlohmann_json
          absl::btree absl::fixed_array absl::flat_hash_map absl::flat_hash_set absl::hash
          absl::inlined_vector absl::span absl::status absl::statusor absl::strings)
 target_include_directories(vordb_core SYSTEM PUBLIC "${VORDB_UTFCPP_INCLUDE}")
 vordb_compile_rules()
-vordb_library(vordb_node core/node
-  UNOPTIMIZED admin/ http/.*_admin metrics/stat_metrics runtime/shutdown
-  PUBLIC vordb_core Boost::headers fmt::fmt zstd::zstd Threads::Threads)
+vordb_library(vordb_node core INCLUDE "^core/(node|tool)/"
+  UNOPTIMIZED node/access/remaining_access node/admin/ node/http/.*_admin node/metrics/stat_metrics
+              node/runtime/admin_service node/runtime/node_runtime node/runtime/shutdown
+              tool/dump.cc tool/jobs tool/load
+  PUBLIC vordb_core Boost::headers fmt::fmt hiredis::hiredis zstd::zstd Threads::Threads)
 vordb_embed(vordb_node vordb::static_files core/node/console/console.* docs/reference/openapi.yaml)
-vordb_library(vordb_tool core/tool UNOPTIMIZED dump.cc jobs load
-  PUBLIC vordb_core fmt::fmt hiredis::hiredis)
-vordb_library(vordb_io io EXCLUDE "/testing/" PRECOMPILE ${VORDB_IO_HEADERS}
-  UNOPTIMIZED access/secret_file metrics/metrics_ net/certificate node/runtime
-              node/security_file_loader rocks/data_dir rocks/rocks_options
+vordb_library(vordb_io io EXCLUDE "/testing/"
+  UNOPTIMIZED access/secret_file http/http_client metrics/metrics_ net/certificate node/runtime
+              node/security_file_loader recorder/recorder_directory rocks/data_dir rocks/rocks_options
   PUBLIC vordb_node rocksdb::rocksdb OpenSSL::SSL OpenSSL::Crypto spdlog::spdlog prometheus-cpp::core)
 vordb_library(vordb_server_common server/common UNOPTIMIZED .*
   PUBLIC vordb_core vordb_version CLI11::CLI11)
-vordb_library(vordb_server server EXCLUDE "^server/(bench|common)/"
-  PRECOMPILE ${VORDB_SERVER_HEADERS}
-  UNOPTIMIZED cli/cli cli/staged_file cli/text_table node/
-  PUBLIC vordb_server_common vordb_io vordb_tool tomlplusplus::tomlplusplus)
-vordb_library(vordb_bench server/bench PRECOMPILE ${VORDB_SERVER_HEADERS}
+vordb_library(vordb_server server EXCLUDE "^server/(bench|common)/" UNOPTIMIZED .*
+  PUBLIC vordb_server_common vordb_io vordb_systemd tomlplusplus::tomlplusplus)
+vordb_library(vordb_bench server/bench
   UNOPTIMIZED bench_nodes bench_report bench_runs bench_ycsb local_cluster
   PUBLIC vordb_server)
 
-vordb_program(vordb server/vordb_main.cc vordb_server vordb_allocator vordb_systemd)
+vordb_program(vordb server/vordb_main.cc vordb_server vordb_allocator)
 vordb_program(vordb-cli server/vordb_cli_main.cc vordb_server)
 vordb_program(vordb-bench server/vordb_bench_main.cc vordb_bench)
 include(cmake/package.cmake)
 
 if(VORDB_SIMULATOR)
-  vordb_library(vordb_core_testing core INCLUDE "/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
+  vordb_library(vordb_core_testing core INCLUDE "/testing/"
     PUBLIC vordb_core)
-  vordb_library(vordb_sim sim EXCLUDE "^sim/cli/|/testing/" PRECOMPILE ${VORDB_CORE_HEADERS}
+  vordb_library(vordb_sim sim EXCLUDE "^sim/cli/|/testing/"
     UNOPTIMIZED explore/counterexample_replay explore/explorations explore/models export/
                 flight/call_collector flight/flight_timeline flight/key_filter replay/blame
                 replay/debugger replay/golden replay/shrink.cc replay/signature replay/timeline
                 report/ "scenario/(random|scenario|scripted|settings|step)"
-    PUBLIC vordb_core_testing vordb_node vordb_tool
-           SQLite3::SQLite3 absl::time)
+    PUBLIC vordb_core_testing vordb_node SQLite3::SQLite3 absl::time)
   vordb_embed(vordb_sim vordb::sim::page_files sim/report/*.html sim/report/*.css sim/report/*.js)
   vordb_embed(vordb_sim vordb::sim::schema_files scenarios/schema.json)
   vordb_library(vordb_sim_cli sim/cli UNOPTIMIZED .*
@@ -103,7 +100,7 @@ if(BUILD_TESTING)
   vordb_fuzzer()
   vordb_disk_fault_library()
 
-  vordb_tests(core PRIVATE vordb_core_testing vordb_node vordb_tool)
+  vordb_tests(core PRIVATE vordb_core_testing vordb_node)
   vordb_tests(io PRIVATE vordb_io)
   vordb_tests(sim PRIVATE vordb_sim_cli vordb_allocator)
   vordb_tests(server PRIVATE vordb_bench vordb_sim_cli
@@ -122,7 +119,7 @@ if(BUILD_TESTING)
   vordb_system_test(serve_test)
   vordb_system_test(upgrade_test)
 
-  vordb_check_headers(core vordb_core_testing vordb_node vordb_tool)
+  vordb_check_headers(core vordb_core_testing vordb_node)
   vordb_check_headers(io vordb_io)
   vordb_check_headers(sim vordb_sim_cli)
   vordb_check_headers(server vordb_bench vordb_sim_cli)

@@ -2,7 +2,7 @@
 #
 #   proto/*.proto            vordb_proto; included as "proto/x.pb.h"
 #   core/, io/, sim/         vordb_core, vordb_io, vordb_sim
-#   core/node/               vordb_node: connections, peer links, administration and shutdown
+#   core/node/, core/tool/   vordb_node: connections, peer links, administration, dumps and loads
 #   core/**/testing/         vordb_core_testing: in-memory nodes and disks for tests and the simulator
 #   server/common/           vordb_server_common: used by every program; depends only on core
 #   sim/cli/                 vordb_sim_cli: the commands of vordb-sim; never depends on io
@@ -37,11 +37,11 @@ function(vordb_skip_optimization target)
 endfunction()
 
 # vordb_library(<target> <directory> [INCLUDE|EXCLUDE <regex>] [UNOPTIMIZED <regexes>...]
-#               [PRECOMPILE <headers>...] PUBLIC <targets>...)
+#               PUBLIC <targets>...)
 #
 # UNOPTIMIZED selects sources by the start of their path below <directory>.
 function(vordb_library target directory)
-  cmake_parse_arguments(PARSE_ARGV 2 arg "" "INCLUDE;EXCLUDE" "UNOPTIMIZED;PRECOMPILE;PUBLIC")
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" "INCLUDE;EXCLUDE" "UNOPTIMIZED;PUBLIC")
   vordb_sources(sources ${directory})
   foreach(mode INCLUDE EXCLUDE)
     if(arg_${mode})
@@ -60,14 +60,14 @@ function(vordb_library target directory)
   target_include_directories(${target} PUBLIC "${CMAKE_SOURCE_DIR}")
   target_link_libraries(${target} PUBLIC ${arg_PUBLIC} PRIVATE vordb_flags)
   if(sources)
-    vordb_combine_sources(${target} ${arg_PRECOMPILE})
+    vordb_combine_sources(${target})
   endif()
   if(unoptimized)
     set(part ${target}_unoptimized)
     add_library(${part} OBJECT ${unoptimized})
     target_include_directories(${part} PRIVATE "${CMAKE_SOURCE_DIR}")
     target_link_libraries(${part} PRIVATE ${arg_PUBLIC} vordb_flags)
-    vordb_combine_sources(${part} ${arg_PRECOMPILE})
+    vordb_combine_sources(${part})
     vordb_skip_optimization(${part})
     target_sources(${target} PRIVATE $<TARGET_OBJECTS:${part}>)
   endif()
@@ -96,6 +96,8 @@ function(vordb_compile_rules)
   add_custom_command(OUTPUT "${compiled}" COMMAND rule-compiler > "${compiled}"
                      DEPENDS rule-compiler COMMENT "Compiling the schema constraints" VERBATIM)
   target_sources(vordb_core PRIVATE "${compiled}")
+  get_source_file_property(group core/wire/peer_check.cc UNITY_GROUP)
+  set_source_files_properties("${compiled}" PROPERTIES UNITY_GROUP "${group}")
 endfunction()
 
 function(vordb_proto_library)
@@ -121,10 +123,14 @@ function(vordb_proto_library)
   endforeach()
   add_custom_target(schema_sources DEPENDS ${generated})  # for editors and clang-tidy
   add_library(vordb_proto STATIC ${generated})
-  set_target_properties(vordb_proto PROPERTIES UNITY_BUILD OFF)
+  # Each generated source has static arrays of the same names, which one unit must keep apart.
+  string(JOIN "\n" rename_arrays "#define VORDB_PASTE(a, b) a##b" "#define VORDB_UNIQUE(a, b) VORDB_PASTE(a, b)"
+    "#include <google/protobuf/generated_message_reflection.h>"
+    "#define schemas VORDB_UNIQUE(schemas_, VORDB_SOURCE_ID)"
+    "#define file_default_instances VORDB_UNIQUE(file_default_instances_, VORDB_SOURCE_ID)")
+  set_target_properties(vordb_proto PROPERTIES UNITY_BUILD_BATCH_SIZE 0 UNITY_BUILD_UNIQUE_ID VORDB_SOURCE_ID
+    UNITY_BUILD_CODE_BEFORE_INCLUDE "${rename_arrays}")
   target_compile_options(vordb_proto PRIVATE -w)
-  target_precompile_headers(vordb_proto PRIVATE <google/protobuf/generated_message_reflection.h>
-                            <google/protobuf/message.h> <google/protobuf/wire_format.h>)
   target_include_directories(vordb_proto SYSTEM PUBLIC "${gen}")
   target_link_libraries(vordb_proto PUBLIC protobuf::libprotobuf)
 endfunction()

@@ -186,7 +186,7 @@ TEST_CASE("architecture: the symbol rule detects violations") {
 // Slim LTO objects have no symbol table. The other build types check the same sources.
 #ifndef VORDB_LTO
 TEST_CASE("architecture: the libraries of core access the system only through core/env") {
-  for (const std::string library : {"libvordb_core.a", "libvordb_node.a", "libvordb_tool.a"}) {
+  for (const std::string library : {"libvordb_core.a", "libvordb_node.a"}) {
     std::istringstream symbols(
         capture_output("nm -C '" VORDB_LIB_DIR "/" + library + "' 2>/dev/null"));
     REQUIRE_MESSAGE(contains(symbols.str(), " T vordb::"),

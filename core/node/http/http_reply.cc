@@ -22,7 +22,7 @@ HttpResponse error_response(const HttpEcho& echo, const ClientError& error) {
   return json_response(http_status(error, echo.operation), json);
 }
 
-OrderedJson bucket_json(const BucketConfig& bucket) {
+OrderedJson bucket_config_json(const BucketConfig& bucket) {
   return {{"name", bucket.name},
           {"type", to_string(bucket.type)},
           {"ttl_seconds", bucket.ttl_seconds},
@@ -74,10 +74,10 @@ HttpResponse counter_response(const HttpEcho& echo, const ClientReply& reply) {
 
 HttpResponse buckets_response(const HttpEcho& echo, const ClientReply& reply) {
   if (echo.operation == Operation::kGetBucket && reply.buckets.size() == 1) {
-    return json_response(200, bucket_json(reply.buckets.front()));
+    return json_response(200, bucket_config_json(reply.buckets.front()));
   }
   OrderedJson list = OrderedJson::array();
-  for (const BucketConfig& bucket : reply.buckets) list.push_back(bucket_json(bucket));
+  for (const BucketConfig& bucket : reply.buckets) list.push_back(bucket_config_json(bucket));
   return json_response(200, list);
 }
 

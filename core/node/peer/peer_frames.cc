@@ -12,7 +12,7 @@
 namespace vordb {
 namespace {
 
-constexpr uint32_t kMagic = 0x56444250;  // "VDBP"
+constexpr uint32_t kPeerMagic = 0x56444250;  // "VDBP"
 constexpr uint32_t kCompressedBit = 1u << 31;
 
 // The seed makes the checksum cover the header.
@@ -23,7 +23,7 @@ uint64_t batch_seed(NodeNumber to, bool is_compressed) {
 std::string header(NodeNumber to, uint32_t bytes, uint64_t hash) {
   std::string out;
   out.reserve(kPeerHeaderBytes);
-  append_big_endian(out, kMagic);
+  append_big_endian(out, kPeerMagic);
   append_big_endian(out, bytes);
   append_big_endian(out, to);
   append_big_endian(out, hash);
@@ -75,8 +75,8 @@ BatchParseResult read_batch(std::string_view bytes, size_t max_payload_bytes, Pe
                             size_t* batch_bytes, const char** error) {
   *batch_bytes = 0;
   // Check the magic number byte by byte, to reject other protocols as early as possible.
-  for (size_t i = 0; i < bytes.size() && i < sizeof kMagic; ++i) {
-    if (uint8_t(bytes[i]) == uint8_t(kMagic >> (24 - 8 * i))) continue;
+  for (size_t i = 0; i < bytes.size() && i < sizeof kPeerMagic; ++i) {
+    if (uint8_t(bytes[i]) == uint8_t(kPeerMagic >> (24 - 8 * i))) continue;
     *error = "the received data is not the VorDB cluster protocol";
     return BatchParseResult::kInvalid;
   }

@@ -20,7 +20,7 @@ namespace {
 
 // After this time, a change fails with outcome `unknown`, although it may still take effect. For a
 // join, the time to connect to the seed is not included.
-constexpr uint64_t kChangeTimeoutMs = 35'000;
+constexpr uint64_t kPendingChangeTimeoutMs = 35'000;
 // How long a user change waits for confirmation from the members: three default heartbeat
 // intervals.
 constexpr uint64_t kConfirmationUs = 3'000'000;
@@ -621,7 +621,7 @@ void AdminService::submit_change(ClusterChange change, AdminCallback<AdminOutcom
                            .warnings;
   if (change.kind != ClusterChange::Kind::kLeave && change.kind != ClusterChange::Kind::kStop) {
     pending.timeout_timer = std::make_unique<Timer>(shards_.front()->loop());
-    pending.timeout_timer->start(kChangeTimeoutMs, [this, request = change.request] {
+    pending.timeout_timer->start(kPendingChangeTimeoutMs, [this, request = change.request] {
       complete_command({request, change_timeout_error()});
     });
   }
