@@ -154,8 +154,9 @@ format: ## Format all sources in place
 	@scripts/lint.sh --format
 
 .PHONY: lint
-lint: deps ## Check formatting and run clang-tidy; SINCE=<commit> limits the files
+lint: deps ## Check formatting and run the linters; SINCE=<commit> limits the C++ files
 	@scripts/install_deps.sh lint
+	@scripts/lint_scripts.sh
 	@scripts/lint.sh "$(JOBS)" $(SINCE)
 
 .PHONY: coverage

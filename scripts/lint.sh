@@ -36,7 +36,7 @@ case ${1:?usage: lint.sh JOBS [COMMIT]} in
     ;;
   --analyze)
     configure clang
-    sources | grep -E '^(core|io|sim|server)/.*\.cc$' | grep -v fuzz_main |
+    sources | grep -E '^(core|io|sim|server)/.*\.cc$' |
       xargs -P "$2" -n 4 clang-tidy-22 -p build/clang --quiet
     exit
     ;;
@@ -54,7 +54,7 @@ xargs clang-format-22 --dry-run --Werror <<<"$files"
 # is slow, so that is left to the nightly step `headers`.
 if [ -n "${2:-}" ]; then
   configure clang
-  sed -n '/fuzz_main/d; /\.cc$/p' <<<"$files" | xargs -r -P "$jobs" -n 1 clang-check-22 -p build/clang
+  sed -n '/\.cc$/p' <<<"$files" | xargs -r -P "$jobs" -n 1 clang-check-22 -p build/clang
 fi
 
 configure lint
@@ -66,7 +66,7 @@ selected=$(while read -r file; do
       git grep -lF "\"$file\"" -- '*.cc' | sed -n 1p || true
     fi ;;
   esac
-done <<<"$files" | grep -E '^(core|io|sim|server)/' || true)
+done <<<"$files")
 
 units=()
 while read -r unit; do

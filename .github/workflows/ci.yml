@@ -26,6 +26,7 @@ jobs:
           - make test-all
           - make lint
           - make coverage
+          - make nightly STEP=headers
           - make nightly STEP=asan
           - make nightly STEP=tsan
     steps:
