@@ -56,7 +56,8 @@ vordb_embed(vordb_node vordb::static_files core/node/console/console.* docs/refe
 vordb_library(vordb_io io EXCLUDE "/testing/"
   UNOPTIMIZED access/secret_file http/http_client metrics/metrics_ net/certificate node/runtime
               node/security_file_loader recorder/recorder_directory rocks/data_dir rocks/rocks_options
-  PUBLIC vordb_node rocksdb::rocksdb OpenSSL::SSL OpenSSL::Crypto spdlog::spdlog prometheus-cpp::core)
+  PUBLIC vordb_node rocksdb::rocksdb OpenSSL::SSL OpenSSL::Crypto spdlog::spdlog prometheus-cpp::core
+         absl::str_format)
 vordb_library(vordb_server_common server/common UNOPTIMIZED .*
   PUBLIC vordb_core vordb_version CLI11::CLI11)
 vordb_library(vordb_server server EXCLUDE "^server/(bench|common)/" UNOPTIMIZED .*

@@ -17,6 +17,7 @@
 #include <ctime>
 #include <nlohmann/json.hpp>
 
+#include "absl/strings/str_format.h"
 #include "absl/time/civil_time.h"
 #include "io/net/steady_time.h"
 
@@ -104,15 +105,16 @@ void on_fatal_signal(int number, siginfo_t* info, void* /*context*/) {
   clock_gettime(CLOCK_REALTIME, &now);
   const absl::CivilSecond time = absl::CivilSecond(1970) + now.tv_sec;
   char line[256];
-  char* end = fmt::format_to(
-      line, "{}{}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z{}fatal signal {}",
-      is_json_log ? R"({"time":")" : "", time.year(), time.month(), time.day(), time.hour(),
-      time.minute(), time.second(), now.tv_nsec / 1'000'000,
-      is_json_log ? R"(","level":"critical","message":")" : " critical ", fatal.name);
+  char sender[32] = "";
   if (info->si_code <= 0 && info->si_pid != getpid())
-    end = fmt::format_to(end, ", sent by process {}", info->si_pid);
-  end = fmt::format_to(end, "; terminating{}\n", is_json_log ? "\"}" : "");
-  write_to_standard_error({line, size_t(end - line)});
+    absl::SNPrintF(sender, sizeof sender, ", sent by process %d", info->si_pid);
+  absl::SNPrintF(line, sizeof line,
+                 "%s%d-%02d-%02dT%02d:%02d:%02d.%03dZ%sfatal signal %s%s; terminating%s\n",
+                 is_json_log ? R"({"time":")" : "", time.year(), time.month(), time.day(),
+                 time.hour(), time.minute(), time.second(), now.tv_nsec / 1'000'000,
+                 is_json_log ? R"(","level":"critical","message":")" : " critical ", fatal.name,
+                 sender, is_json_log ? "\"}" : "");
+  write_to_standard_error(line);
   sigaction(number, &fatal.previous, nullptr);
   // An invalid access recurs on return, with its address. Any other signal is raised again.
   if (number != SIGSEGV || info->si_code <= 0) raise(number);
