@@ -14,15 +14,15 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 # NDEBUG disables only the assertions in third-party headers; VorDB's own are active in every build.
-# There is no -march flag, so a binary runs on any CPU of its architecture.
+# There is no -march flag, so a binary runs on any CPU of its architecture. A release build has no frame
+# pointers, so profile it with `perf record --call-graph dwarf`.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
-set(CMAKE_CXX_FLAGS_DEV "-O1 -g1")
+set(CMAKE_CXX_FLAGS_DEV "-O1 -g1 -fno-omit-frame-pointer")
 
 add_library(vordb_flags INTERFACE)
 # -Wmissing-field-initializers would reject designated initializers such as {.a = 1}.
-target_compile_options(vordb_flags INTERFACE -Wall -Wextra -Wno-missing-field-initializers
-                       -fno-omit-frame-pointer)
+target_compile_options(vordb_flags INTERFACE -Wall -Wextra -Wno-missing-field-initializers)
 if(VORDB_WERROR)
   target_compile_options(vordb_flags INTERFACE -Werror)
 endif()
@@ -33,8 +33,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # In unity builds, it also warns about the linkage of the local variables of coroutines.
   target_compile_options(vordb_flags INTERFACE -Wno-maybe-uninitialized -Wno-dangling-reference
     -Wno-subobject-linkage)
-  # These passes take a tenth of the optimizer's time, and gain no measurable speed in code that mostly
-  # calls functions and follows pointers.
+  # These passes take a tenth of the optimizer's time, and save only about 1% of the instructions in code
+  # that mostly calls functions and follows pointers.
   string(APPEND CMAKE_CXX_FLAGS_RELEASE " -fno-gcse -fno-ipa-icf -fno-late-combine-instructions"
     " -fno-rerun-cse-after-loop -fno-schedule-insns2 -fno-tree-pta -fno-tree-vrp")
   # The compiler first collects its garbage at 1 GiB instead of 256 MiB.
