@@ -4,15 +4,14 @@
 #include <nlohmann/json.hpp>
 
 #include <string_view>
-#include <utility>
 
 namespace vordb {
 
 // Equals nlohmann::json::sax_parse(), which would also compile the parsers of five binary formats.
 template <typename Handler>
 bool parse_json_events(std::string_view text, Handler* handler) {
-  auto input = nlohmann::detail::input_adapter(text.begin(), text.end());
-  return nlohmann::detail::parser<nlohmann::json, decltype(input)>(std::move(input))
+  using Input = nlohmann::detail::iterator_input_adapter<const char*>;
+  return nlohmann::detail::parser<nlohmann::json, Input>(Input(text.begin(), text.end()))
       .sax_parse(handler);
 }
 
