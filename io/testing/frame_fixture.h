@@ -87,9 +87,8 @@ inline std::string get_frame(uint32_t id, const std::string& key) {
 }
 
 inline pb::Response read_response(RawClient& client) {
-  const std::string length = client.read(4);
   pb::Response response;
-  REQUIRE(response.ParseFromString(client.read(read_big_endian<uint32_t>(length))));
+  REQUIRE(response.ParseFromString(client.read(read_big_endian<uint32_t>(client.read(4)))));
   return response;
 }
 

@@ -172,7 +172,8 @@ std::vector<std::pair<std::string, std::string>> seeds() {
   login.mutable_auth()->set_user("admin");
   login.mutable_auth()->set_secret("guess");
   pb::PeerHello hello;
-  SharedPeerState({}, "m", kSilentLog).fill_hello(&hello);
+  const PeerSecurity security;
+  SharedPeerState({}, "m", host_system, security).fill_hello(&hello);
   pb::PeerMessage message;
   message.mutable_cluster_message()->mutable_heartbeat()->set_boot(1);
   const size_t header = empty_batch().size();
