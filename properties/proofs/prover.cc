@@ -109,6 +109,7 @@ class Search {
       if (!law()) return false;
       ++verdict_.paths;
     } catch (const AssumptionFailed&) {
+      return true;  // the law does not apply on this path
     } catch (const ArithmeticError&) {
       if (reporting_) report("  integer overflow or division by zero\n");
       return false;

@@ -319,6 +319,7 @@ std::string encode_request(std::string_view operation, uint32_t number) {
 
 std::vector<std::string> requests_of(std::string_view operation) {
   std::vector<std::string> requests;
+  requests.reserve(2 * kKeys);
   for (uint32_t number = 0; number < 2 * kKeys; ++number)
     requests.push_back(encode_request(operation, number));
   return requests;
