@@ -172,7 +172,7 @@ TEST_CASE("disk: a range read returns the half-open range in byte order") {
     std::reverse(reversed.begin(), reversed.end());
     fixture.commit_and_wait(0, puts(kA, reversed));
     CHECK(fixture.all_records(0, kA) == records);
-    const auto keys = [&](std::string begin, std::string end) {
+    const auto keys = [&](const std::string& begin, const std::string& end) {
       std::string all;
       for (const Record& record :
            fixture.read(0, DiskFixture::range_request(kA, begin, end)).records) {

@@ -39,7 +39,7 @@ Outcome read_all(const io::RocksStoreOptions& options) {
     outcome.opened = false;
     return outcome;
   }
-  io::RocksDisk disk(**store, [](std::vector<DiskEvent>) {});
+  io::RocksDisk disk(**store, [](const std::vector<DiskEvent>&) {});
   for (int i = 0; i < kKeys; ++i) {
     const ReadResult read = disk.read_at_start(DiskFixture::point_request(kA, key(i)));
     if (!read.status.ok()) {

@@ -212,6 +212,7 @@ std::unique_ptr<DiskFixture> make_rocks_fixture(bool buffered) {
 
 std::vector<std::unique_ptr<DiskFixture>> make_all_fixtures() {
   std::vector<std::unique_ptr<DiskFixture>> fixtures;
+  fixtures.reserve(8);
   for (uint64_t seed = 0; seed < 6; ++seed) fixtures.push_back(make_sim_fixture(seed));
   for (const bool buffered : {false, true}) fixtures.push_back(make_rocks_fixture(buffered));
   return fixtures;
