@@ -11,15 +11,15 @@ shift 2
 
 estimate=
 if [ "$preset" = release ] && [ ! -e build/release/libvordb_core.a ]; then
-  # CPU minutes on a fast machine. A slow one takes half as long again.
+  # CPU minutes on a 2.4 GHz EPYC. A slow or shared machine takes up to twice as long.
   case ${1:-all} in
-    all) cpu_minutes=20 ;;
-    vordb) cpu_minutes=10 ;;
-    *) cpu_minutes=14 ;;
+    all) cpu_minutes=26 ;;
+    vordb) cpu_minutes=12 ;;
+    *) cpu_minutes=18 ;;
   esac
   minutes=$(((cpu_minutes + jobs - 1) / jobs))
-  [ "$minutes" -ge 3 ] || minutes=3 # the longest step
-  estimate="about $minutes to $((3 * minutes / 2)) minutes"
+  [ "$minutes" -ge 4 ] || minutes=4 # the longest step
+  estimate="about $minutes to $((2 * minutes)) minutes"
   echo "The first build takes $estimate with JOBS=$jobs. Later builds compile only the changes."
 fi
 
