@@ -88,7 +88,8 @@ inline std::string get_frame(uint32_t id, const std::string& key) {
 
 inline pb::Response read_response(RawClient& client) {
   pb::Response response;
-  REQUIRE(response.ParseFromString(client.read(read_big_endian<uint32_t>(client.read(4)))));
+  const auto length = read_big_endian<uint32_t>(client.read(4));
+  if (!response.ParseFromString(client.read(length))) FAIL("the response is malformed");
   return response;
 }
 
