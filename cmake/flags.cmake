@@ -33,10 +33,11 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # In unity builds, it also warns about the linkage of the local variables of coroutines.
   target_compile_options(vordb_flags INTERFACE -Wno-maybe-uninitialized -Wno-dangling-reference
     -Wno-subobject-linkage)
-  # These passes take a tenth of the optimizer's time, and save only about 1% of the instructions in code
+  # These passes take a fifth of the optimizer's time, and save only about 2% of the instructions in code
   # that mostly calls functions and follows pointers.
   string(APPEND CMAKE_CXX_FLAGS_RELEASE " -fno-gcse -fno-ipa-icf -fno-late-combine-instructions"
-    " -fno-rerun-cse-after-loop -fno-schedule-insns2 -fno-tree-pta -fno-tree-vrp")
+    " -fno-rerun-cse-after-loop -fno-schedule-insns2 -fno-thread-jumps -fno-tree-dominator-opts"
+    " -fno-tree-pta -fno-tree-vrp")
   # The compiler first collects its garbage at 1 GiB instead of 256 MiB.
   string(APPEND CMAKE_CXX_FLAGS_RELEASE " --param=ggc-min-heapsize=524288")
 else()
