@@ -13,6 +13,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "core/base/assert.h"
 
 namespace vordb::io {
@@ -77,8 +78,17 @@ absl::StatusOr<std::vector<std::string>> read_secrets(const std::string& path) {
   size_t line_number = 0;
   for (const absl::string_view line : absl::StrSplit(*text, '\n')) {
     ++line_number;
-    const absl::string_view secret = absl::StripAsciiWhitespace(line);
+    const absl::string_view secret =
+        absl::StripAsciiWhitespace(absl::StripPrefix(line, "\xef\xbb\xbf"));
     if (secret.empty() || secret.front() == '#') continue;
+    // An invisible character would turn a comment into a secret.
+    const auto is_control = [](char c) { return absl::ascii_iscntrl(uint8_t(c)) && c != '\t'; };
+    if (!absl::ascii_isascii(uint8_t(secret.front())) || std::ranges::any_of(secret, is_control)) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(path, ": line ", line_number,
+                       " has a control character, or begins with one that is not ASCII; save the "
+                       "file as UTF-8, not UTF-16, with one secret or comment per line"));
+    }
     // Prose or the output of a failed command must not become a valid secret.
     if (secret.find_first_of(" \t") != absl::string_view::npos) {
       return absl::InvalidArgumentError(absl::StrCat(

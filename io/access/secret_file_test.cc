@@ -43,6 +43,17 @@ TEST_CASE("secret file: comments are skipped and lines with white space are reje
   CHECK(problem(path).starts_with(": line 1 contains white space"));
 }
 
+TEST_CASE("secret file: an invisible character neither changes a secret nor makes one") {
+  TempDir dir;
+  const std::string path = dir.path() + "/secret", mark = "\xef\xbb\xbf", comment(40, '#');
+  REQUIRE(create_file(path, mark + comment + "\r\n" + mark + kSecret + "\r\n", 0600).ok());
+  CHECK(read_secrets(path).value() == std::vector{kSecret});
+  for (const char* start : {"\xff\xfe", "\xc2\xa0", "\xe2\x80\x8b", "\x1b"}) {
+    std::ofstream(path) << start << comment << "\n" << kSecret;
+    CHECK(problem(path).starts_with(": line 1 has a control character"));
+  }
+}
+
 TEST_CASE("secret file: an unreadable, world-readable or world-writable file is rejected") {
   TempDir dir;
   const std::string path = dir.path() + "/secret";
