@@ -350,9 +350,9 @@ const Setting kTable[] = {
     {.name = "insecure",
      .group = "Security",
      .member = &S::insecure,
-     .description =
-         "Allow listening on a wildcard or public address without a cluster secret, TLS or client "
-         "authentication. Security settings that are configured stay in effect."},
+     .description = "Allow listening on an address other than loopback without a cluster secret, "
+                    "TLS or client "
+                    "authentication. Security settings that are configured stay in effect."},
     {.name = "accept_plaintext",
      .group = "Security",
      .member = &S::accept_plaintext,

@@ -7,34 +7,19 @@
 #include "io/net/asio.h"
 
 namespace vordb::server {
-namespace {
 
-namespace ip = boost::asio::ip;
-
-AddressScope address_scope(const ip::address& address) {
-  if (address.is_loopback()) return AddressScope::kLoopback;
-  if (address.is_v6()) {
-    const ip::address_v6 v6 = address.to_v6();
-    if (v6.is_v4_mapped()) return address_scope(ip::make_address_v4(ip::v4_mapped, v6));
-    return (v6.to_bytes()[0] & 0xfe) == 0xfc ? AddressScope::kPrivate : AddressScope::kPublic;
-  }
-  const auto bytes = address.to_v4().to_bytes();
-  const bool is_private = bytes[0] == 10 || (bytes[0] == 172 && (bytes[1] & 0xf0) == 16) ||
-                          (bytes[0] == 192 && bytes[1] == 168);
-  return is_private ? AddressScope::kPrivate : AddressScope::kPublic;
+bool is_loopback_only(const io::IpAddresses& addresses) {
+  namespace ip = boost::asio::ip;
+  return std::ranges::all_of(addresses, [](const ip::address& address) {
+    const bool is_mapped = address.is_v6() && address.to_v6().is_v4_mapped();
+    return is_mapped ? ip::make_address_v4(ip::v4_mapped, address.to_v6()).is_loopback()
+                     : address.is_loopback();
+  });
 }
 
-}  // namespace
-
-AddressScope widest_scope(const io::IpAddresses& addresses) {
-  AddressScope widest = AddressScope::kLoopback;
-  for (const auto& address : addresses) widest = std::max(widest, address_scope(address));
-  return widest;
-}
-
-ExposureCheck check_exposure(const Settings& settings, AddressScope scope) {
+ExposureCheck check_exposure(const Settings& settings, bool is_loopback) {
   ExposureCheck exposure;
-  if (scope == AddressScope::kLoopback) return exposure;
+  if (is_loopback) return exposure;
   std::vector<std::string> remedies;
   const auto check = [&](bool is_missing, const char* name, std::string remedy) {
     if (!is_missing) return;
@@ -48,8 +33,7 @@ ExposureCheck check_exposure(const Settings& settings, AddressScope scope) {
                     settings.advertise));
   check(settings.admin_secret_file.empty(), "users",
         "set admin_secret_file (vordb-cli secret admin.secret)");
-  exposure.blocks_startup =
-      !remedies.empty() && scope == AddressScope::kPublic && !settings.insecure;
+  exposure.blocks_startup = !remedies.empty() && !settings.insecure;
   check(settings.accept_plaintext, "plaintext",
         "unset accept_plaintext once all connections are encrypted");
   if (remedies.empty()) return exposure;

@@ -2,7 +2,6 @@
 // settings are sufficient for its listen address (docs/operations/security.md).
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -11,15 +10,8 @@
 
 namespace vordb::server {
 
-// The reachability of an address, narrowest first.
-enum class AddressScope : uint8_t {
-  kLoopback,
-  kPrivate,  // 10/8, 172.16/12, 192.168/16, fc00::/7
-  kPublic,   // all others, including wildcard addresses
-};
-
-// Returns the widest scope among a host's addresses.
-AddressScope widest_scope(const io::IpAddresses& addresses);
+// Whether only this machine can connect to a host with these addresses.
+bool is_loopback_only(const io::IpAddresses& addresses);
 
 struct ExposureCheck {
   // The missing protections, as /status lists them: "cluster_secret", "tls", "users", "plaintext".
@@ -28,7 +20,6 @@ struct ExposureCheck {
   bool blocks_startup = false;
 };
 
-// Checks the security settings for an address of `scope`.
-ExposureCheck check_exposure(const Settings& settings, AddressScope scope);
+ExposureCheck check_exposure(const Settings& settings, bool is_loopback);
 
 }  // namespace vordb::server

@@ -277,8 +277,8 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
                            std::string(addresses->status().message())));
     return 1;
   }
-  const AddressScope scope = widest_scope(**addresses);
-  const ExposureCheck exposure = check_exposure(settings, scope);
+  const bool is_loopback = is_loopback_only(**addresses);
+  const ExposureCheck exposure = check_exposure(settings, is_loopback);
   if (exposure.blocks_startup) {
     log->error(exposure.message);
     return 2;

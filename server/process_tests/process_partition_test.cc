@@ -84,7 +84,7 @@ TEST_CASE(
     MESSAGE("SKIPPED: network namespaces need root");
     return;
   }
-  Cluster cluster(0);
+  Cluster cluster(0, {"--insecure"});
   for (size_t n = 1; n <= 3; ++n) {
     cluster.add_node().set_network(net.address(n), net.netns(n));
     cluster.start(n);
