@@ -12,7 +12,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 jobs=$1 seeds=$2 seeds_cross=$3 scenario=$4 only=${5:-}
 steps=(tests asan asan_long tsan fuzz disk headers analyze lto rocksdb proofs properties explore canary seeds histories many
-  mutants page backup upgrade redis redis_applications redis_soak sites console monitoring package containers compilers bench soak fresh)
+  mutants page backup redis redis_applications redis_soak sites console monitoring package containers compilers bench soak fresh)
 out=build/nightly
 
 limited() {
@@ -192,6 +192,7 @@ system_test() {
 step_backup() { build release vordb vordb-cli && system_test backup test; }
 
 # The last release is the commit that added the newest test data. NIGHTLY_RELEASE names another one.
+# Not among the steps until the release after 0.2.0, whose peer protocol this version rejects.
 step_upgrade() {
   local release old=$PWD/$out/release
   release=${NIGHTLY_RELEASE:-$(git log -1 --format=%H -- server/system_tests/released)}

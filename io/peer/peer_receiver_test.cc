@@ -123,7 +123,8 @@ TEST_CASE("peer receiver: an unsupported version is rejected with the supported 
   client.send(hello_batch(kMaxPeerVersion + 1, kMaxPeerVersion + 2));
   const auto welcome = read_single<pb::PeerWelcome>(client);
   CHECK(welcome.version() == 0);
-  CHECK(welcome.reject_reason() == "supported protocol versions are 9 to 9");
+  CHECK(welcome.reject_reason() ==
+        std::string("supported protocol versions are 10 to 10; ") + kPeerVersionRemedy);
   CHECK(client.read_to_end() == "");
   CHECK(side.shared->counters.connections_rejected == 1);
   // A newer node that still supports this version is accepted.

@@ -28,8 +28,10 @@ namespace vordb {
 inline constexpr size_t kPeerHeaderBytes = 20;
 
 // The range of protocol versions that this binary supports.
-inline constexpr uint32_t kMinPeerVersion = 9;
-inline constexpr uint32_t kMaxPeerVersion = 9;
+inline constexpr uint32_t kMinPeerVersion = 10;
+inline constexpr uint32_t kMaxPeerVersion = 10;
+inline constexpr char kPeerVersionRemedy[] =
+    "these versions cannot form a cluster: stop all nodes, upgrade them, and start them again";
 
 inline constexpr NodeNumber kReportRequest = UINT32_MAX;  // not a member number
 

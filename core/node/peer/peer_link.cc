@@ -266,7 +266,10 @@ bool PeerLink::handle_batch(std::string_view payload) {
   if (welcome.version() == 0) {
     ++shared_->counters.connections_rejected;
     retry_ms_ = shared_->options.max_retry_ms;
-    fail("the peer rejected the connection: " + welcome.reject_reason().substr(0, 200));
+    const bool is_older = welcome.responder().max_version() != 0 &&
+                          welcome.responder().max_version() < kMinPeerVersion;
+    fail("the peer rejected the connection: " + welcome.reject_reason().substr(0, 200) +
+         (is_older ? std::string("; ") + kPeerVersionRemedy : ""));
     return true;
   }
   if (welcome.version() < kMinPeerVersion || welcome.version() > kMaxPeerVersion) return false;

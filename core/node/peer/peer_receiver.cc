@@ -217,7 +217,7 @@ class PeerReceiver::Impl::Connection : public std::enable_shared_from_this<Conne
     handshake_done_ = true;
     if (welcome.version() == 0) {
       welcome.set_reject_reason(absl::StrCat("supported protocol versions are ", kMinPeerVersion,
-                                             " to ", kMaxPeerVersion));
+                                             " to ", kMaxPeerVersion, "; ", kPeerVersionRemedy));
       return reject(welcome, absl::StrCat(peer_name(hello), " requires protocol versions ",
                                           hello.min_version(), " to ", hello.max_version(), "; ",
                                           welcome.reject_reason()));
