@@ -10,6 +10,7 @@
 #include "core/schema/constraint_checker.h"
 #include "core/storage/codec.h"
 #include "core/storage/hlc_upper_bounds.h"
+#include "core/storage/migration.h"
 #include "core/storage/record_keys.h"
 
 namespace vordb {
@@ -99,13 +100,7 @@ absl::Status initialize_disk(const NodeOptions& options, Env& env, pb::NodeRecor
 }
 
 absl::Status check_identity(const NodeOptions& options, const pb::NodeRecord& node) {
-  if (node.format() != cluster::kDataFormat) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("the data directory has format version ", node.format(),
-                     ", but this binary supports only version ", cluster::kDataFormat,
-                     ". Run `vordb-cli dump` against the version that wrote it, and "
-                     "`vordb-cli load` against this version with an empty data_dir"));
-  }
+  if (absl::Status format = check_data_format(node); !format.ok()) return format;
   if (node.node_id() != options.node_id) {
     return absl::FailedPreconditionError(absl::StrCat(
         "the data directory belongs to node ", node.node_id(), ", not ", options.node_id,
@@ -226,6 +221,7 @@ absl::StatusOr<StartupState> start_node(uint16_t shard, const NodeOptions& optio
   } else if (status.ok()) {
     status = check_identity(options, node);
     if (status.ok()) status = read_starts(env, node, &state);
+    if (status.ok() && shard == 0) status = migrate_records(env.disk, node);
     if (status.ok() && shard == 0) {
       node.set_boot(node.boot() + 1);
       begin_start(node.boot(), env, &state);

@@ -145,7 +145,9 @@ absl::Status check_fragments(const std::string& path, uint64_t bytes) {
 
 absl::Status check_manifest(const std::string& directory) {
   const absl::StatusOr<LogMark> mark = read_log_mark(directory);
-  if (!mark.ok()) return absl::OkStatus();  // check_logs reports a corrupt mark
+  if (absl::IsFailedPrecondition(mark.status())) return mark.status();
+  if (!mark.ok() || mark->manifest.empty())
+    return absl::OkStatus();  // check_logs reports a corrupt mark
   std::string name;
   std::ifstream(directory + "/CURRENT") >> name;
   const std::string path = directory + "/" + name;

@@ -6,11 +6,16 @@
 #include <chrono>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <thread>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "core/cluster/node/records.h"
+#include "core/storage/migration.h"
 #include "io/rocks/rocks_disk.h"
 #include "io/rocks/rocks_log_mark.h"
+#include "io/rocks/rocks_log_scan.h"
 #include "io/testing/files.h"
 #include "io/testing/small_store.h"
 #include "rocksdb/db.h"
@@ -234,6 +239,34 @@ TEST_CASE("log check: holes are tolerated in unsynced buffered records after a r
   CHECK(is_rejected(true, kernel_boot_id(), store.ends[0]));
   CHECK(is_rejected(false, "another boot", store.ends[0]));
   CHECK(is_rejected(true, "another boot", store.ends[1]));
+}
+
+TEST_CASE("log check: a store of an unknown version is not called corrupt, and is not changed") {
+  CrashedStore store(3);
+  const auto files = [&] {
+    std::map<std::string, std::string> contents;
+    for (const auto& file : fs::directory_iterator(store.directory()))
+      contents[file.path()] = read_file(file.path());
+    return contents;
+  };
+  SUBCASE("mark") {
+    std::ofstream(store.directory() + "/SYNCED")
+        << absl::StrFormat("synced 2\ncrc32c %08x\n", crc32c("synced 2\n"));
+  }
+  SUBCASE("records") {
+    pb::NodeRecord node;
+    node.set_format(kDataFormat + 1);
+    Batch batch;
+    cluster::put_node(node, &batch);
+    const auto opened = RocksStore::open(small_store_options(store.directory()), nullptr);
+    REQUIRE(RocksDisk(**opened, [](const std::vector<DiskEvent>&) {}).commit_at_start(batch).ok());
+  }
+  const auto before = files();
+  const std::string error =
+      text_of(RocksStore::open(small_store_options(store.directory()), nullptr).status());
+  CHECK(contains(error, "upgrade VorDB"));
+  CHECK_FALSE(contains(error, "corrupt"));
+  CHECK((files() == before));
 }
 
 TEST_CASE("log check: a store without a mark opens, but one with a corrupt mark does not") {

@@ -31,14 +31,20 @@ namespace {
 constexpr char kName[] = "/SYNCED";
 constexpr char kNewName[] = "/SYNCED.new";
 
-std::string to_text(const LogMark& mark) {
-  const std::string text = absl::StrCat(
-      "synced 1\nlog ", mark.log_number, "\nbytes ", mark.synced_bytes, "\nsequence ",
-      mark.sequence, "\ndurability ", mark.buffered ? "buffered" : "fsync", "\nboot ", mark.boot_id,
-      "\nmanifest ", mark.manifest, "\nmanifest_bytes ", mark.manifest_bytes, "\n");
+constexpr char kVersionLine[] = "synced 1\n";
+
+std::string with_checksum(const std::string& text) {
   return absl::StrCat(text, "crc32c ", absl::StrFormat("%08x", crc32c(text)), "\n");
 }
 
+std::string to_text(const LogMark& mark) {
+  return with_checksum(absl::StrCat(
+      kVersionLine, "log ", mark.log_number, "\nbytes ", mark.synced_bytes, "\nsequence ",
+      mark.sequence, "\ndurability ", mark.buffered ? "buffered" : "fsync", "\nboot ", mark.boot_id,
+      "\nmanifest ", mark.manifest, "\nmanifest_bytes ", mark.manifest_bytes, "\n"));
+}
+
+// Unknown lines are ignored. Record format 6 has none for the manifest.
 std::optional<LogMark> from_text(const std::string& text) {
   LogMark mark;
   for (const absl::string_view line : absl::StrSplit(text, '\n')) {
@@ -56,8 +62,7 @@ std::optional<LogMark> from_text(const std::string& text) {
     if (field.first == "manifest_bytes" && !absl::SimpleAtoi(field.second, &mark.manifest_bytes))
       return std::nullopt;
   }
-  // Re-encoding must reproduce the input, which validates both the format and the checksum.
-  return to_text(mark) == text ? std::optional(mark) : std::nullopt;
+  return mark;
 }
 
 absl::Status failure(const std::string& path) {
@@ -85,7 +90,11 @@ absl::StatusOr<LogMark> read_log_mark(const std::string& directory) {
   if (!std::filesystem::exists(path)) return absl::NotFoundError(path);
   std::ifstream in(path, std::ios::binary);
   const std::string text(std::istreambuf_iterator<char>(in), {});
-  if (const std::optional<LogMark> mark = from_text(text)) return *mark;
+  if (with_checksum(text.substr(0, text.rfind("crc32c "))) == text) {
+    if (const std::optional<LogMark> mark = from_text(text); mark && text.starts_with(kVersionLine))
+      return *mark;
+    return absl::FailedPreconditionError(path + " was written by a newer version; upgrade VorDB");
+  }
   return absl::DataLossError(
       absl::StrCat(path, ", which records the synced WAL position, is corrupt"));
 }

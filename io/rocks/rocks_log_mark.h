@@ -42,7 +42,8 @@ struct LogMark {
 // Returns an ID that changes with every reboot, or an empty string if it is unavailable.
 std::string kernel_boot_id();
 
-// Returns NotFound if there is no mark, and DataLoss if it is corrupt.
+// Returns NotFound if there is no mark, DataLoss if it is corrupt, and FailedPrecondition if it has
+// a later version.
 absl::StatusOr<LogMark> read_log_mark(const std::string& directory);
 // The mark is durable when this returns OK. Returns Unavailable after an I/O error.
 absl::Status write_log_mark(const std::string& directory, const LogMark& mark);

@@ -13,7 +13,10 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/strip.h"
 #include "core/base/assert.h"
+#include "core/storage/codec.h"
 #include "core/storage/free_space.h"
+#include "core/storage/migration.h"
+#include "core/storage/record_keys.h"
 #include "io/net/steady_time.h"
 #include "io/rocks/compaction_monitor.h"
 #include "io/rocks/corruption_listener.h"
@@ -209,12 +212,43 @@ absl::Status RocksStore::open_database() {
   return open_families(names);
 }
 
+// Opening the store for writing would change its files, and the version that wrote them might then
+// not open them either. Any other problem is left to the later checks.
+absl::Status RocksStore::check_versions() const {
+  RocksStoreOptions quiet = options_;
+  quiet.log = nullptr;
+  rocksdb::DBOptions probe = database_options(quiet);
+  probe.track_and_verify_wals_in_manifest = true;  // see oldest_needed_log()
+  const std::vector<rocksdb::ColumnFamilyDescriptor> descriptors = {
+      {rocksdb::kDefaultColumnFamilyName, family_options(options_)},
+      {"meta", family_options(options_)}};
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  OpenedDatabase raw = nullptr;
+  if (!rocksdb::DB::OpenForReadOnly(probe, options_.directory, descriptors, &handles, &raw).ok())
+    return absl::OkStatus();
+  const std::unique_ptr<rocksdb::DB> db = take_database(raw);
+  std::string format, record;
+  db->Get({}, handles[0], kFormatKey, &format).PermitUncheckedError();
+  db->Get({}, handles[1], vnode::node_record_key(), &record).PermitUncheckedError();
+  for (rocksdb::ColumnFamilyHandle* handle : handles)
+    db->DestroyColumnFamilyHandle(handle).PermitUncheckedError();
+  if (uint32_t found = 0; absl::SimpleAtoi(format, &found) && found != kFormat) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(options_.directory, " has store format ", found,
+                     ", but this version of VorDB requires format ", kFormat));
+  }
+  pb::NodeRecord node;
+  return decode_record(vnode::node_record_key(), record, &node).ok() ? check_data_format(node)
+                                                                     : absl::OkStatus();
+}
+
 // Must run before RocksDB recovers the WAL, because recovery discards records permanently.
 absl::Status RocksStore::check_database() {
   // A WAL that another process is writing to would appear torn.
   if (is_store_locked(options_.directory)) return in_use_error();
   if (const absl::Status status = check_manifest(options_.directory); !status.ok())
     return absl::IsDataLoss(status) ? corruption_error(std::string(status.message())) : status;
+  if (absl::Status status = check_versions(); !status.ok()) return status;
   const absl::StatusOr<uint64_t> oldest = oldest_needed_log(options_);
   const std::string open_failure =
       absl::StrCat("the data directory ", options_.directory, ": ", oldest.status().message());
@@ -303,15 +337,9 @@ absl::Status RocksStore::check_format(const std::string& format) {
   std::string count_text;
   const rocksdb::Status status =
       db_->Get({}, families_->default_family(), kFamiliesKey, &count_text);
-  uint32_t found_format = 0, count = 0;
-  if (!status.ok() || !absl::SimpleAtoi(format, &found_format) ||
-      !absl::SimpleAtoi(count_text, &count)) {
+  uint32_t count = 0;
+  if (!status.ok() || format != absl::StrCat(kFormat) || !absl::SimpleAtoi(count_text, &count)) {
     return corruption_error(options_.directory + ": the store's metadata is corrupt");
-  }
-  if (found_format != kFormat) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(options_.directory, " has store format ", found_format,
-                     ", but this version of VorDB requires format ", kFormat));
   }
   if (count < options_.column_families) {
     return absl::FailedPreconditionError(

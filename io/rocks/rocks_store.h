@@ -119,6 +119,7 @@ class RocksStore {
  private:
   RocksStore(RocksStoreOptions options, FatalErrorHandler on_fatal_error);
   absl::Status open_database();
+  absl::Status check_versions() const;
   absl::Status check_database();
   absl::Status open_families(const std::vector<std::string>& names);
   absl::Status create_missing_families();

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "core/storage/codec.h"
+#include "core/storage/migration.h"
 #include "core/storage/record_keys.h"
 
 namespace vordb::cluster {

@@ -11,9 +11,6 @@
 
 namespace vordb::cluster {
 
-// The format version of the data directory.
-inline constexpr uint32_t kDataFormat = 9;
-
 // Returns the node's identity record, with member number 0.
 pb::NodeRecord node_record(const NodeOptions& options, uint64_t boot, uint64_t nonce);
 
