@@ -112,6 +112,7 @@ if(BUILD_TESTING)
 
   vordb_mutants_test()
   vordb_system_test(api_test)
+  vordb_system_test(defaults_test)
   vordb_system_test(operations_test)
   vordb_system_test(redis_test)
   vordb_system_test(redis_cluster_test)

@@ -128,7 +128,7 @@ def start_node(programs, number, site, redis_port):
     settings = {"node-id": f"{site}1", "site": site, "data-dir": DATA / site, "http-port": 4001 + number,
                 "tcp-port": 5001 + number, "cluster-port": 7001 + number, "redis-port": redis_port,
                 "advertise": PROXY_HOST, "initial-members": members, "shards": 1, "block-cache-size-mb": 64,
-                "cache-size-mb": 64}
+                "cache-size-mb": 64, "default-consistency": "eventual"}
     with open(DATA / f"{site}.log", "ab") as log:
         return subprocess.Popen([programs / "vordb", *(f"--{name}={value}" for name, value in settings.items())],
                                 stdout=log, stderr=log, start_new_session=True)

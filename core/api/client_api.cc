@@ -42,4 +42,26 @@ ClientReply ClientReply::from_error(ClientError error) {
   return reply;
 }
 
+namespace {
+
+void fill_quorum(Quorum omitted, uint8_t n, uint8_t& number, Share& share) {
+  if (number != 0) return;
+  const Quorum quorum = share == Share::kNone ? omitted : Quorum(1, share);
+  number = uint8_t(quorum.of(n));
+  share = quorum.count > 1 ? Share::kNone : quorum.share;
+}
+
+}  // namespace
+
+void BucketConfig::fill_quorums(BucketQuorums omitted) {
+  fill_quorum(omitted.write, replication_n, write_quorum, write_share);
+  fill_quorum(omitted.read, replication_n, read_quorum, read_share);
+}
+
+void BucketConfig::set_quorums(BucketQuorums to) {
+  write_quorum = read_quorum = 0;
+  write_share = read_share = Share::kNone;
+  fill_quorums(to);
+}
+
 }  // namespace vordb

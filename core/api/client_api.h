@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/api/consistency.h"
 #include "core/api/operations.h"
 #include "core/api/permissions.h"
 #include "core/base/fields.h"
@@ -29,19 +30,33 @@ struct BucketConfig {
   BucketType type = BucketType::kLww;
   uint64_t ttl_seconds = 0;  // 0 = values never expire
   uint8_t replication_n = 3;
+  // The quorums among all N owners. With a share, the number is derived from it.
   uint8_t write_quorum = 1;
   uint8_t read_quorum = 1;
+  Share write_share = Share::kNone;
+  Share read_share = Share::kNone;
+
+  BucketQuorums quorums() const {
+    return {{write_share == Share::kNone ? write_quorum : uint8_t{1}, write_share},
+            {read_share == Share::kNone ? read_quorum : uint8_t{1}, read_share}};
+  }
+  void set_quorums(BucketQuorums to);
+  // Sets the numbers that are 0 in a request: from its share, or else from `omitted`.
+  void fill_quorums(BucketQuorums omitted);
   bool operator==(const BucketConfig&) const = default;
-  VORDB_FIELDS(BucketConfig, name, type, ttl_seconds, replication_n, write_quorum, read_quorum)
+  VORDB_FIELDS(BucketConfig, name, type, ttl_seconds, replication_n, write_quorum, read_quorum,
+               write_share, read_share)
 };
 
-// A change of an existing bucket's settings. A quorum of 0 keeps the current one.
+// A change of an existing bucket's settings. A quorum of 0 without a share keeps the current one.
 struct BucketUpdate {
   std::string name;
   uint8_t write_quorum = 0;
   uint8_t read_quorum = 0;
   std::optional<uint64_t> ttl_seconds = {};
-  VORDB_FIELDS(BucketUpdate, name, write_quorum, read_quorum, ttl_seconds)
+  Share write_share = Share::kNone;
+  Share read_share = Share::kNone;
+  VORDB_FIELDS(BucketUpdate, name, write_quorum, read_quorum, ttl_seconds, write_share, read_share)
 };
 
 struct ClientRequest {
@@ -53,12 +68,16 @@ struct ClientRequest {
   Operation operation = Operation::kPing;
   // Set for GET over HTTP and `get` over TCP: the bucket's type selects the read operation.
   bool is_generic_get = false;
-  bool all_replicas = false;     // get and list_keys: wait for every reachable replica
-  bool is_resp3 = false;         // Redis: encode the replies in RESP3 instead of RESP2
-  bool returns_data = false;     // Redis: the write also requires the permission `read`
-  bool runs_script = false;      // Redis: the write also requires the permission `script`
-  bool is_read_only = false;     // Redis: a script or watch check that does not require `write`
-  bool allows_stale = false;     // Redis: any replica may serve the read, not only the home
+  bool all_replicas = false;   // get and list_keys: wait for every reachable replica
+  bool is_resp3 = false;       // Redis: encode the replies in RESP3 instead of RESP2
+  bool returns_data = false;   // Redis: the write also requires the permission `read`
+  bool runs_script = false;    // Redis: the write also requires the permission `script`
+  bool is_read_only = false;   // Redis: a script or watch check that does not require `write`
+  bool allows_stale = false;   // Redis: any replica may serve the read, not only the home
+  bool is_site_query = false;  // Redis broadcast: a query for this site, with small responses
+  // An addition to a collection whose key exceeds the limit, which earlier versions did not have.
+  // It also requires the permission `buckets`.
+  bool restores_long_key = false;
   bool replaces_bucket = false;  // create_bucket: first deletes a Redis bucket of this name
   std::string bucket;            // empty: the default bucket of the operation's type
   std::string key;               // Redis: the result of redis::stored_key()
@@ -71,15 +90,17 @@ struct ClientRequest {
   uint64_t expires_at_ms = 0;  // Unix time; shortens the bucket's TTL for this write. 0: not set
   uint32_t w = 0;              // 0: the bucket's write quorum
   uint32_t r = 0;              // 0: the bucket's read quorum
-  uint32_t limit = 0;          // page size; 0: all elements of a set, or 1,000 keys of a listing
+  // Redis read: if not 0, the home replies once `w` owners have its writes, within this time.
+  uint32_t replica_wait_ms = 0;
+  uint32_t limit = 0;  // page size; 0: all elements of a set, or 1,000 keys of a listing
   std::optional<std::string> after;  // `next` of the previous page; nullopt: first page
   // For create_bucket. A replication_n or quorum of 0 selects the node's default.
   BucketConfig config;
   ParseMemo parsed = {};  // of the commands in `value`
   VORDB_FIELDS(ClientRequest, client, connection, user, operation, is_generic_get, all_replicas,
-               is_resp3, returns_data, runs_script, is_read_only, allows_stale, replaces_bucket,
-               bucket, key, value, elements, amount, context, request_token, expires_at_ms, w, r,
-               limit, after, config, parsed)
+               is_resp3, returns_data, runs_script, is_read_only, allows_stale, is_site_query,
+               restores_long_key, replaces_bucket, bucket, key, value, elements, amount, context,
+               request_token, expires_at_ms, w, r, replica_wait_ms, limit, after, config, parsed)
 };
 
 // The effect of a request, as far as it is known.
@@ -178,6 +199,7 @@ struct ClientReply {
   int64_t counter = 0;
   bool saturated = false;     // the counter's true value is outside int64
   bool is_disk_full = false;  // list_buckets: the node's free space is below its reserve
+  bool has_users = false;     // list_buckets: the cluster has users other than admin
   std::string context;        // causal context for the client's next request
   // list_keys with `all_replicas`: the owners had merged the same writes, so any one can be read.
   bool replicas_agree = false;
@@ -189,8 +211,8 @@ struct ClientReply {
   static ClientReply from_error(ClientError error);
   VORDB_FIELDS(ClientReply, kind, operation, progress, member_count, lost_members, timestamp_ms,
                expires_at_ms, site_delay_ms, bucket_id, value, items, next, contains, counter,
-               saturated, is_disk_full, context, replicas_agree, timing, buckets, missing_replicas,
-               error)
+               saturated, is_disk_full, has_users, context, replicas_agree, timing, buckets,
+               missing_replicas, error)
 };
 
 }  // namespace vordb

@@ -45,8 +45,8 @@ inline constexpr char kNotAppliedInTimeMessage[] = "the request timed out before
 
 // The quorums that a vnode obtains itself for a program or listing that it executes alone (H7).
 struct OwnerQuorums {
-  uint8_t read = 0;        // it first gets the writes of this many owners; 0: none
-  uint8_t write = 0;       // it replies once this many owners have what the reply shows; 0: at once
+  Quorum read = 0;         // it first gets the writes of this many owners; 0: none
+  Quorum write = 0;        // it replies once this many owners have what the reply shows; 0: at once
   bool wants_all = false;  // it also waits for the writes of the other reachable owners
   bool is_covered = false;   // set by the vnode once it has the writes of the read quorum
   bool is_disputed = false;  // set by the vnode if the other owners' entries differ (H12)
@@ -515,7 +515,7 @@ struct ShardReport {
   std::vector<HomeMove> home_moves = {};
   // The moves that keep fenced databases available (H11), unless other members disagree.
   std::vector<HomeMove> home_replacements = {};
-  std::vector<BucketId> written_databases = {};  // the unopened databases that have data (H9)
+  std::vector<BucketId> written_databases = {};  // unopened, but not empty (H9)
 
   bool operator==(const ShardReport&) const = default;
   VORDB_FIELDS(ShardReport, shard, shards, epoch, is_paused, caught_up_vnodes, drained_partitions,

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "core/api/consistency.h"
 #include "core/api/features.h"
 #include "core/base/fields.h"
 #include "core/base/ids.h"
@@ -28,8 +29,7 @@ struct NodeOptions {
   uint16_t column_families = 16;
   uint16_t shards = 1;
   uint8_t replication_n = 3;
-  uint8_t default_write_quorum = 1;
-  uint8_t default_read_quorum = 1;
+  BucketQuorums default_quorums = kDefaultConsistency.quorums;
   uint64_t default_ttl_seconds = 0;
   uint64_t write_quorum_timeout_ms = 5000;
   uint64_t read_quorum_timeout_ms = 3000;
@@ -44,7 +44,9 @@ struct NodeOptions {
   uint64_t max_clock_drift_ms = 5000;
   uint64_t cache_bytes = 256ull << 20;     // key cache size per shard
   uint64_t max_reply_bytes = 16ull << 20;  // larger replies are rejected with a hint to paginate
-  bool durability_buffered = false;        // acknowledge writes before they are synced
+  // How long a node that creates a cluster first listens for members that expect it (C37).
+  uint64_t first_start_wait_ms = 0;
+  bool durability_buffered = false;  // acknowledge writes before they are synced
   // How far one node's timestamps may be ahead of another's (C35). Two clocks that are each within
   // the allowed drift differ by twice as much, and a stored bound leads by up to a second (D2).
   static uint64_t hlc_tolerance_ms(uint64_t drift_ms) { return 2 * drift_ms + 1000; }
@@ -61,12 +63,12 @@ struct NodeOptions {
   // A node that has not run for this long may have been suspected.
   uint64_t pause_us() const { return 3 * std::max(heartbeat_us(), kTickMs * 1000); }
   VORDB_FIELDS(NodeOptions, node_id, address, site, zone, features, seed_nodes, initial_members,
-               ring_size, column_families, shards, replication_n, default_write_quorum,
-               default_read_quorum, default_ttl_seconds, write_quorum_timeout_ms,
-               read_quorum_timeout_ms, max_requests_in_flight, max_bytes_in_flight,
-               sync_interval_ms, ring_gossip_interval_ms, ttl_sweep_interval_ms, scrub_interval_ms,
+               ring_size, column_families, shards, replication_n, default_quorums,
+               default_ttl_seconds, write_quorum_timeout_ms, read_quorum_timeout_ms,
+               max_requests_in_flight, max_bytes_in_flight, sync_interval_ms,
+               ring_gossip_interval_ms, ttl_sweep_interval_ms, scrub_interval_ms,
                handoff_bytes_per_s, max_clock_drift_ms, cache_bytes, max_reply_bytes,
-               durability_buffered)
+               first_start_wait_ms, durability_buffered)
 };
 
 }  // namespace vordb

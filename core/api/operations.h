@@ -132,15 +132,6 @@ inline constexpr int kOperationCount = int(std::size(kOperationTable));
 // The operations of HTTP and the binary protocol.
 inline constexpr auto kNativeOperations = native_rows<kOperationTable>();
 
-// A consistency level: a named pair of write and read quorums.
-struct Consistency {
-  const char* name;
-  uint8_t write_quorum, read_quorum;
-};
-
-inline constexpr Consistency kConsistencyLevels[] = {
-    {"eventual", 1, 1}, {"session", 2, 1}, {"consistent", 2, 2}, {"paranoid", 3, 3}};
-
 constexpr const BucketTypeRow& row_of(BucketType type) { return kBucketTypes[size_t(type)]; }
 constexpr const OperationRow& row_of(Operation operation) {
   return kOperationTable[size_t(operation)];
@@ -153,12 +144,10 @@ constexpr bool is_redis(Operation operation) {
   return row_of(operation).type == BucketType::kRedis;
 }
 
-// Return the row with this name, or nullptr.
+// Returns the row with this name, or nullptr.
 const BucketTypeRow* find_bucket_type(std::string_view name);
-const Consistency* find_consistency(std::string_view name);
 
 std::vector<std::string> bucket_type_names(std::span<const BucketTypeRow> types = kBucketTypes);
-std::vector<std::string> consistency_names();
 // Returns "must be a, b or c", for error messages.
 std::string must_be_one_of(const std::vector<std::string>& names);
 // Returns ", not 'x'", which can follow it. The value is escaped, and cut off after 64 bytes.

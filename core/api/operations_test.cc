@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include "core/api/consistency.h"
+
 #include <set>
 
 namespace vordb::operations_test {

@@ -255,30 +255,17 @@ void submit_request(ConfigOperation operation, const Requester& requester, Conte
   ctx.config_log.submit(std::move(operation), requester, ctx);
 }
 
-// With two members, the unreachable one may be writing to an unopened database (H9).
-std::optional<ClientError> check_unopened_database(const BucketChange& change, const Context& ctx) {
-  const Bucket* database = ctx.config().unopened_database(change.config.name);
-  const PeerHealth& health = ctx.liveness.detector().peer_health();
-  if (!database || change.kind == BucketChange::Kind::kDelete ||
-      change.config == database->config || !has_single_acceptor(ctx.config()))
-    return std::nullopt;
-  for (const Member& m : ctx.config().members) {
-    if (!ctx.node.is_peer(m) || health.is_available(m.node)) continue;
-    return ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
-                       m.node_id + " is unreachable, and may be using this database",
-                       "retry when both members are running"};
-  }
-  return std::nullopt;
+// An unopened database may have data until every member has checked it (H9).
+bool awaits_check(const BucketChange& change, const Configuration& current) {
+  return current.has_unchecked_databases && current.unopened_database(change.config.name);
 }
 
 // A raised quorum could not complete without every member, and requests might fail meanwhile.
 std::optional<ClientError> check_bucket_update(const ClusterChange& change, const Context& ctx) {
   const Bucket* bucket = bucket_to_update(ctx.config(), change.bucket);
   if (!bucket || change.accept_loss) return std::nullopt;
-  const BucketQuorums from = bucket->established_quorums();
   const BucketQuorums to = updated_quorums(*bucket, change.bucket);
-  if (to == bucket->target_quorums() || (to.write <= from.write && to.read <= from.read))
-    return std::nullopt;
+  if (to == bucket->target_quorums() || !raises_quorum(*bucket, to)) return std::nullopt;
   std::vector<NodeNumber> live = {ctx.self()};
   for (const Member& m : ctx.config().members) {
     if (ctx.liveness.detector().peer_health().is_available(m.node)) live.push_back(m.node);
@@ -325,8 +312,7 @@ void submit_bucket_change(BucketChange change, Context& ctx) {
                        ? ConfigOperation::Kind::kFlushBucket
                        : ConfigOperation::Kind::kDeleteBucket;
   Requester requester = client_of(change);
-  if (auto error = check_unopened_database(change, ctx))
-    return respond(requester, std::move(error), ctx);
+  operation.default_quorums = ctx.options().default_quorums;
   // The client's next command may go through another node.
   if (change.config.type == BucketType::kRedis) requester.awaited = Requester::Awaited::kAvailable;
   if (change.kind == BucketChange::Kind::kFlush) requester.awaited = Requester::Awaited::kAll;
@@ -337,17 +323,37 @@ void submit_bucket_change(BucketChange change, Context& ctx) {
 }  // namespace
 
 void Commands::receive(BucketChange change, Context& ctx) {
-  if (change.kind != BucketChange::Kind::kFlush || check_membership(ctx))
+  if (check_membership(ctx)) return submit_bucket_change(std::move(change), ctx);
+  if (awaits_check(change, ctx.config()))
+    return unchecked_.push_back({std::move(change), ctx.now_us()});
+  if (change.kind != BucketChange::Kind::kFlush)
     return submit_bucket_change(std::move(change), ctx);
   ctx.liveness.request_heartbeats(ctx);
   flushes_.push_back({std::move(change), ctx.now_us()});
   run_flushes(ctx);
 }
 
+void Commands::run_unchecked(Context& ctx) {
+  for (PendingChange& pending : std::exchange(unchecked_, {})) {
+    if (!awaits_check(pending.change, ctx.config())) {
+      receive(std::move(pending.change), ctx);
+    } else if (ctx.now_us() - pending.since_us < 750 * ctx.options().write_quorum_timeout_ms) {
+      unchecked_.push_back(std::move(pending));
+    } else {
+      respond(client_of(pending.change),
+              ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
+                          "since the upgrade, not every member has confirmed that " +
+                              pending.change.config.name + " is empty",
+                          "start or remove the members that `vordb-cli check` names"},
+              ctx);
+    }
+  }
+}
+
 // A member that does not learn of a flush keeps acknowledging writes to the bucket that it deletes.
 void Commands::run_flushes(Context& ctx) {
   const FailureDetector& detector = ctx.liveness.detector();
-  for (PendingFlush& flush : std::exchange(flushes_, {})) {
+  for (PendingChange& flush : std::exchange(flushes_, {})) {
     const uint64_t waited_us = ctx.now_us() - flush.since_us;
     std::vector<NodeNumber> available, live = {ctx.self()};
     // A handover ends only when the configuration has stopped changing.
@@ -444,8 +450,10 @@ void Commands::abort_all(Context& ctx) {
                           "the node has joined a cluster meanwhile", ""};
   for (const GuardedChange& guarded : std::exchange(guarded_changes_, {}))
     respond(operator_of(guarded.change), error, ctx);
-  for (const PendingFlush& flush : std::exchange(flushes_, {}))
-    respond(client_of(flush.change), error, ctx);
+  for (std::vector<PendingChange>* queue : {&flushes_, &unchecked_}) {
+    for (const PendingChange& pending : std::exchange(*queue, {}))
+      respond(client_of(pending.change), error, ctx);
+  }
   forced_recovery_.abort(error.message, ctx);
 }
 

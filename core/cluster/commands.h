@@ -25,6 +25,8 @@ class Commands {
   void run_guards(Context& ctx);
   // Submits the flushes for which every member has responded, and rejects the overdue ones (C41).
   void run_flushes(Context& ctx);
+  // Continues or rejects the changes that wait for the check of an unopened database (H9).
+  void run_unchecked(Context& ctx);
   // Rejects all pending commands. Call it when the node is admitted to a cluster, for which they
   // were not meant.
   void abort_all(Context& ctx);
@@ -40,16 +42,17 @@ class Commands {
     VORDB_FIELDS(GuardedChange, change, since_us)
   };
 
-  struct PendingFlush {
+  struct PendingChange {
     BucketChange change;
     uint64_t since_us = 0;
-    VORDB_FIELDS(PendingFlush, change, since_us)
+    VORDB_FIELDS(PendingChange, change, since_us)
   };
 
   std::vector<GuardedChange> guarded_changes_;
-  std::vector<PendingFlush> flushes_;
+  std::vector<PendingChange> flushes_;
+  std::vector<PendingChange> unchecked_;
   ForcedRecovery forced_recovery_;
-  VORDB_FIELDS(Commands, guarded_changes_, flushes_, forced_recovery_)
+  VORDB_FIELDS(Commands, guarded_changes_, flushes_, unchecked_, forced_recovery_)
 };
 
 }  // namespace vordb::cluster

@@ -64,6 +64,7 @@ void Membership::tick(Turn& turn) {
   if (!is_waiting_to_serve(ctx.service())) clock_check_.update(ctx);
   config_log_.tick(ctx);
   commands_.run_guards(ctx);
+  commands_.run_unchecked(ctx);
   commands_.run_flushes(ctx);
   commands_.forced_recovery().tick(maintenance_.shard_reports(), ctx);
   maintenance_.tick(ctx);

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "core/cluster/consensus/config_operations.h"
+#include "core/cluster/node/clone_detector.h"
 #include "core/cluster/node/records.h"
 #include "core/env/membership_knobs.h"
 #include "core/schema/constraint_checker.h"
@@ -242,8 +243,10 @@ absl::StatusOr<StartupState> start_node(uint16_t shard, const NodeOptions& optio
     state.displaced_by = node.displaced_by();
   if (node.outdated()) {
     state.service = ServiceLevel::kNoData;
-  } else if (env.knobs.membership.start_wait_intervals != 0 &&
-             state.configuration->has_other_members(state.node)) {
+  } else if ((env.knobs.membership.start_wait_intervals != 0 &&
+              state.configuration->has_other_members(state.node)) ||
+             (options.first_start_wait_ms != 0 &&
+              cluster::may_replace_member(*state.configuration, state.history))) {
     state.service = ServiceLevel::kStarting;
   }
   if (status = read_hlc_upper_bound(env, &state); !status.ok()) return status;

@@ -17,6 +17,8 @@ constexpr uint64_t kUnavailableWindowBytes = 32 << 10;
 // Part of the peer protocol, because senders and receivers both compute offsets with it.
 constexpr uint64_t kPublicationOverheadBytes = 64;
 constexpr uint64_t kBroadcastTimeoutUs = 1'000'000;
+// A silent member delays each publisher of its site by this, until it is suspected.
+constexpr uint64_t kSiteQueryTimeoutUs = 250'000;
 constexpr uint64_t kQueryRetryUs = 200'000;
 // The time for which a process may be unavailable or removed before it is reported as failed. It
 // allows for a broken connection to reopen, and for a node that has left to end its stream.
@@ -69,7 +71,9 @@ void Broadcaster::submit(ClientRequest&& request, Turn& turn) {
         /*to=*/0, {.shard = shard_, .command = std::move(request.value), .client = request.client},
         turn);
   }
-  waiting_queries_.push_back({request.client, std::move(request.value), 0, shard_});
+  Request query{request.client, std::move(request.value), 0, shard_, request.is_site_query};
+  if (query.is_site_query) return start_query(std::move(query), turn);
+  waiting_queries_.push_back(std::move(query));
   start_queries(turn);
 }
 
@@ -223,14 +227,22 @@ void Broadcaster::advance_end(bool sends_probes, Turn& turn) {
 // ---- queries
 
 void Broadcaster::start_queries(Turn& turn) {
-  while (!waiting_queries_.empty() && queries_.size() < kMaxQueriesInFlight) {
+  const auto is_large = [](const auto& row) { return !row.second.request.is_site_query; };
+  while (!waiting_queries_.empty() &&
+         size_t(std::ranges::count_if(queries_, is_large)) < kMaxQueriesInFlight) {
     Request request = std::move(waiting_queries_.front());
     waiting_queries_.pop_front();
-    request.deadline_us = turn.env.clock.monotonic_us() + kBroadcastTimeoutUs;
-    if (++next_query_ == 0) ++next_query_;
-    queries_.emplace(next_query_, Query{std::move(request)});
-    advance_query(next_query_, turn);
+    start_query(std::move(request), turn);
   }
+}
+
+void Broadcaster::start_query(Request&& request, Turn& turn) {
+  request.deadline_us = turn.env.clock.monotonic_us() +
+                        (request.is_site_query ? kSiteQueryTimeoutUs + turn.peers.site_round_trip_us
+                                               : kBroadcastTimeoutUs);
+  if (++next_query_ == 0) ++next_query_;
+  queries_.emplace(next_query_, Query{std::move(request)});
+  advance_query(next_query_, turn);
 }
 
 void Broadcaster::advance_query(uint64_t id, Turn& turn) {
@@ -240,7 +252,9 @@ void Broadcaster::advance_query(uint64_t id, Turn& turn) {
   if (is_due) query.retry_us = now_us + kQueryRetryUs;
   bool is_waiting = false;
   for (const NodeNumber node : other_members(turn)) {
-    if (query.responses.contains(node)) continue;
+    if (query.responses.contains(node) ||
+        (query.request.is_site_query && turn.configuration.site_of(node) != turn.site.id))
+      continue;
     is_waiting |= turn.peers.is_available(node);
     if (is_due)
       send_broadcast(node, {.shard = shard_, .query = id, .command = query.request.command}, turn);

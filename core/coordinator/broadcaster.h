@@ -94,7 +94,8 @@ class Broadcaster {
     std::string command;
     uint64_t deadline_us = 0;  // of a query, or of a publication's wait for silent members
     uint16_t shard = 0;        // the client's
-    VORDB_FIELDS(Request, client, command, deadline_us, shard)
+    bool is_site_query = false;
+    VORDB_FIELDS(Request, client, command, deadline_us, shard, is_site_query)
   };
   struct Query {
     Request request;
@@ -118,6 +119,7 @@ class Broadcaster {
   static void finish_publication(const Request& request, bool has_ended, Turn& turn);
   void advance_end(bool sends_probes, Turn& turn);
   void start_queries(Turn& turn);
+  void start_query(Request&& request, Turn& turn);
   void advance_query(uint64_t id, Turn& turn);
   InboundStream& inbound_stream(const Broadcast& message);
   // Whether the end of a process's stream has arrived. `start_id` 0 selects the latest stream.

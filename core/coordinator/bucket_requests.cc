@@ -4,7 +4,6 @@
 
 #include "core/api/redis_database.h"
 #include "core/cluster/access/authorization.h"
-#include "core/cluster/config/acceptors.h"
 #include "core/env/shard_knobs.h"
 
 namespace vordb::coordinator {
@@ -16,6 +15,7 @@ void BucketRequests::serve_bucket_query(const AdmittedRequest& request) {
     reply.member_count = uint32_t(count_remaining_members(turn.configuration, turn.site.id));
     reply.lost_members = turn.configuration.lost_members;
     reply.value = turn.options.site;
+    reply.has_users = !turn.configuration.users.empty();
     reply.is_disk_full = turn.env.disk.free_space() != FreeSpace::kEnough;
     // A listing tolerates a silence and a short lag (S10). The last digest before the silence may
     // also have been in transit for a while.
@@ -48,23 +48,17 @@ void BucketRequests::change_bucket(AdmittedRequest&& request) {
                                                               : BucketChange::Kind::kCreate;
   const bool is_create = change.kind == BucketChange::Kind::kCreate;
   if (is_redis(request.operation)) {
-    request.config = {.name = request.bucket,
-                      .type = BucketType::kRedis,
-                      .replication_n = 0,  // the node's default; a flush keeps all settings
-                      .write_quorum = 1,
-                      .read_quorum = 1};
+    // A flush keeps all settings.
+    request.config = {.name = request.bucket, .type = BucketType::kRedis, .replication_n = 0};
   }
   if (request.operation == Operation::kRedisOpen) {
     // Only numbered databases are created by their first write.
     if (redis::database_number(request.bucket) < 0)
       return reject(request, bucket_not_found(request.bucket));
     const Bucket* database = turn.configuration.unopened_database(request.bucket);
-    if (database) request.config = database->config;
-    // If the only Paxos acceptor is down, as in a cluster of two, the database cannot be opened
-    // now. Report success, so that the write proceeds on the unopened database (H9).
-    if (database && cluster::has_single_acceptor(turn.configuration) &&
-        !cluster::has_available_majority(turn.configuration, turn.peers))
-      return respond(request, {});
+    request.config.replication_n =
+        database ? database->config.replication_n : turn.options.replication_n;
+    set_database_defaults(request.config, turn.options.default_quorums);
   }
   if (!is_create && request.config.name.empty()) request.config.name = request.bucket;
   if (is_create) {
@@ -72,8 +66,7 @@ void BucketRequests::change_bucket(AdmittedRequest&& request) {
     if (config.ttl_seconds == kDefaultTtl)
       config.ttl_seconds = config.type == BucketType::kRedis ? 0 : turn.options.default_ttl_seconds;
     if (config.replication_n == 0) config.replication_n = turn.options.replication_n;
-    if (config.write_quorum == 0) config.write_quorum = turn.options.default_write_quorum;
-    if (config.read_quorum == 0) config.read_quorum = turn.options.default_read_quorum;
+    config.fill_quorums(turn.options.default_quorums);
     const absl::Status valid = check_bucket_config(config);
     if (!valid.ok()) {
       return reject(request, rejected(ErrorCode::kBadRequest, std::string(valid.message()), ""));

@@ -1,6 +1,7 @@
 #include "core/coordinator/key_lister.h"
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <utility>
 
@@ -96,7 +97,7 @@ void KeyLister::list_keys(AdmittedRequest&& request) {
   listing.wants_all_replicas = request.all_replicas;
   listing.needs_home = needs_home(request);
   if (!request.all_replicas) listing.quorums = owner_quorums(*bucket, request.r);
-  listing.min_responses = request.r == 0 ? bucket->config.read_quorum : uint8_t(request.r);
+  listing.min_responses = read_quorum(*bucket, request.r);
   listing.limit = request.limit == 0 ? kDefaultPage : request.limit;
   RequestState pending = make_pending(request);
   pending.now_ms = shared.hlc.tick(turn.env.clock.now()).ms();
@@ -224,7 +225,8 @@ bool KeyLister::try_complete_part(OpId op) {
   ListingState& listing = *state_of(part.listing).listing;
   const OwnerSets sets = OwnerSets::of(turn.configuration, pending.placement, turn.site.id);
   // A cluster with fewer members than R can still list the bucket.
-  const size_t needed = std::clamp<size_t>(sets.max_quorum(), 1, listing.min_responses);
+  const size_t needed = std::clamp<size_t>(
+      sets.max_quorum(), 1, listing.min_responses.of(size_t(std::popcount(sets.owners))));
   if (part.responders.size() < needed) return false;
   std::vector<NodeNumber> missing;
   for (const NodeNumber node : sets.nodes) {

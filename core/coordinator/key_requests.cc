@@ -33,7 +33,9 @@ bool serves_reads(const Turn& turn) {
 bool KeyRequests::try_cached_read(const ClientRequest& request) {
   const bool reads_whole_key = row_of(request.operation).is_key_op && !mutates(request.operation) &&
                                request.elements.empty() && request.limit == 0 && !request.after;
-  if (!reads_whole_key || !request.context.empty() || request.key.empty()) return false;
+  if (!reads_whole_key || !request.context.empty() || request.key.empty() ||
+      request.replica_wait_ms != 0)
+    return false;
   if (!serves_reads(turn) || !is_allowed(request, turn)) return false;
   const LockTable& locks = shared.responder.locks();
   if (locks.lock_count() != 0 && !locks.can_acquire(locks_for(request))) return false;
@@ -69,7 +71,7 @@ bool KeyRequests::try_cached_read(const ClientRequest& request) {
 
 std::optional<CachedKey> KeyRequests::find_cached(const ClientRequest& request,
                                                   const Bucket& bucket, bool needs_members) {
-  const uint32_t r = request.r == 0 ? bucket.config.read_quorum : request.r;
+  const Quorum r = read_quorum(bucket, request.r);
   CachedRead read;
   read.bucket = bucket.id;
   read.key = request.key;
@@ -77,14 +79,15 @@ std::optional<CachedKey> KeyRequests::find_cached(const ClientRequest& request,
   read.placement = placement_of(bucket, read.key, read.key_hash, turn.configuration);
   read.wants_context = !types::data_type(bucket).layout().runs_programs;
   read.needs_members = needs_members;
-  const bool local_suffices = is_sole_owner(read.placement, turn) ||
-                              (!bucket.is_strict() && is_local_quorum(read.placement, turn));
+  const bool local_suffices =
+      is_sole_quorum(r, read.placement, turn) ||
+      (r == 1 && !bucket.is_strict() && is_local_quorum(read.placement, turn));
   // `all_replicas` needs every owner, so this node must be the only one. Its reply must also have a
   // causal context, which a cached Redis reply lacks.
   if (request.all_replicas && !(read.wants_context && is_sole_owner(read.placement, turn)))
     return std::nullopt;
   read.needs_home = needs_home(request);
-  if (r != 1 || !local_suffices || should_avoid_local(read.placement)) return std::nullopt;
+  if (!local_suffices || should_avoid_local(read.placement)) return std::nullopt;
   if (read.needs_home && turn.configuration.home(read.placement, turn.site.id).node != turn.node)
     return std::nullopt;
   read.partition_version = turn.configuration.partition(read.placement).partition_version;

@@ -104,8 +104,8 @@ ClientReply build_reply(const RequestState& pending, const KeyState& state, bool
   return types::data_type(pending.type).read(query, state);
 }
 
-uint8_t Reader::plan_program(AdmittedRequest& request, const Bucket& bucket,
-                             QuorumState& quorum) const {
+Quorum Reader::plan_program(AdmittedRequest& request, const Bucket& bucket,
+                            QuorumState& quorum) const {
   KeyRead& read = quorum.read;
   read.operation = request.operation;
   read.program = std::move(request.value);
@@ -116,20 +116,24 @@ uint8_t Reader::plan_program(AdmittedRequest& request, const Bucket& bucket,
                    .plan_read(types::ReadQuery::of(read), turn.env.random)
                    .selection.member_count();
   read.quorums = owner_quorums(bucket, request.r);
-  // With a read quorum of at most 1, both quorums are dropped in two cases: a sole owner has no
-  // peers, and a backup with r = 1 must work without W owners when only one replica is left.
-  if (read.quorums.read <= 1 &&
-      (is_sole_owner(read.placement, turn) || (request.all_replicas && request.r == 1)))
+  // A sole owner has no peers, and a backup with r = 1 must work when only one replica is left.
+  if (is_sole_quorum(read.quorums.read, read.placement, turn)) {
+    quorum.client_read.began_alone = read.quorums.write != 0;
     read.quorums = {};
+  }
+  if (request.all_replicas && request.r == 1) read.quorums = {};
   // The executor ignores `wants_all`, the third field, if the read quorum is 0.
-  if (request.all_replicas)
-    read.quorums = {std::max<uint8_t>(read.quorums.read, 1), read.quorums.write, true};
+  if (request.all_replicas) read.quorums = {joint(read.quorums.read, 1), read.quorums.write, true};
+  if (request.replica_wait_ms != 0) {
+    quorum.client_read = {.counts_replicas = true};
+    read.quorums = {joint(read.quorums.read, 1), joint(read.quorums.write, uint8_t(request.w))};
+  }
   if (needs_home(request)) quorum.home = HomeRoute::required();
-  return std::max({read.quorums.read, read.quorums.write, uint8_t{1}});
+  return joint(joint(read.quorums.read, read.quorums.write), 1);
 }
 
-uint8_t Reader::plan_merge(AdmittedRequest& request, const Bucket& bucket,
-                           QuorumState& quorum) const {
+Quorum Reader::plan_merge(AdmittedRequest& request, const Bucket& bucket,
+                          QuorumState& quorum) const {
   KeyRead& read = quorum.read;
   if (request.operation == Operation::kSetContains)
     read.subkeys = {crdt::element_subkey(request.elements[0])};
@@ -138,15 +142,15 @@ uint8_t Reader::plan_merge(AdmittedRequest& request, const Bucket& bucket,
   } else {
     read.after.reset();
   }
-  const uint8_t r = uint8_t(request.r == 0 ? bucket.config.read_quorum : request.r);
-  // A request with an r below the bucket's R gets no consistency guarantee.
-  quorum.client_read.is_strict = bucket.is_strict() && r >= bucket.config.read_quorum &&
-                                 !(r == 1 && is_sole_owner(read.placement, turn));
+  const Quorum r = read_quorum(bucket, request.r);
+  const bool is_strict = is_strict_read(bucket, request.r);
+  quorum.client_read.began_alone = is_strict && is_sole_quorum(r, read.placement, turn);
+  quorum.client_read.is_strict = is_strict && !quorum.client_read.began_alone;
   // A backup with r = 1 must work when only one replica is left, so it does not wait for W owners.
   if (request.all_replicas && request.r == 1) quorum.client_read.is_strict = false;
-  quorum.w = quorum.client_read.is_strict ? bucket.config.write_quorum : 0;
+  quorum.w = quorum.client_read.is_strict ? bucket.quorums().write : Quorum();
   // A strict read completes once W owners hold its result, which W equal responses prove (C14).
-  quorum.responses_needed = std::max(r, quorum.w);
+  quorum.responses_needed = quorum.client_read.began_alone ? Quorum(1) : joint(r, quorum.w);
   quorum.reads.wants_all_replicas = request.all_replicas;
   read.single_replica =
       quorum.responses_needed == 1 && !quorum.client_read.is_strict && !request.all_replicas;
@@ -173,6 +177,8 @@ void Reader::start(AdmittedRequest&& request, const Bucket& bucket) {
           needs_home(request) ? check_fenced_home(bucket.id, read.placement, turn) : std::nullopt)
     return reject(request, *std::move(error));
   RequestState pending = make_key_state(request, bucket, read.placement);
+  if (request.replica_wait_ms != 0)
+    pending.deadline_us = turn.env.clock.monotonic_us() + 1000 * uint64_t{request.replica_wait_ms};
   // The HLC never decreases, so setting the wall clock back does not revive an expired key.
   if (can_expire(bucket)) pending.now_ms = shared.hlc.tick(turn.env.clock.now()).ms();
   read.partition_version = pending.partition_version;
@@ -184,9 +190,9 @@ void Reader::start(AdmittedRequest&& request, const Bucket& bucket) {
   QuorumState quorum;
   quorum.sets = OwnerSets::of(turn.configuration, read.placement, turn.site.id);
   quorum.read = std::move(read);
-  const uint8_t needed = types::data_type(bucket).layout().runs_programs
-                             ? plan_program(request, bucket, quorum)
-                             : plan_merge(request, bucket, quorum);
+  const Quorum needed = types::data_type(bucket).layout().runs_programs
+                            ? plan_program(request, bucket, quorum)
+                            : plan_merge(request, bucket, quorum);
   if (std::optional<ClientError> error = check_replica_count(needed, quorum.sets, turn))
     return reject(request, *std::move(error));
   pending.quorum = Box<QuorumState>(std::move(quorum));
@@ -211,6 +217,26 @@ void Reader::read(OpId op, ReadStep step, const MergedResponses* merged) {
       // 3. Reply, unless an empty page of a set needs another read.
       if (!probe_set(op, quorum.reply)) finish(op, std::move(quorum.reply));
   }
+}
+
+// A read that began on a sole owner needs its bucket's quorums once there are others.
+void Reader::adopt_new_owners(OpId op) {
+  RequestState& pending = state_of(op);
+  QuorumState& quorum = *pending.quorum;
+  const Bucket* bucket = turn.configuration.bucket(pending.quorum_bucket);
+  if (bucket && quorum.client_read.began_alone && !is_sole_owner(pending.placement, turn)) {
+    quorum.client_read.began_alone = false;
+    if (quorum.read.program.empty()) {
+      if (std::exchange(quorum.read.single_replica, false))
+        quorum.reads.causal_context = std::move(quorum.read.causal_context);
+      quorum.client_read.is_strict = true;
+      pending.raise_quorums(turn.configuration);
+    } else {
+      quorum.read.quorums.read = bucket->quorums().read;
+      quorum.read.quorums.write = bucket->quorums().write;
+    }
+  }
+  read(renew_id(op), ReadStep::kQuery);
 }
 
 void Reader::retry(OpId op) {
@@ -279,7 +305,8 @@ void Reader::retry_at_home(OpId op) {
   RequestState& pending = state_of(op);
   QuorumState& quorum = *pending.quorum;
   HomeRoute& home = quorum.home;
-  if (turn.env.clock.monotonic_us() >= pending.fallback_us(turn))
+  if (turn.env.clock.monotonic_us() >= pending.fallback_us(turn) &&
+      !quorum.client_read.counts_replicas)
     home.abandon_executor(quorum.sets, turn);
   // Another executor or role needs a new attempt. Otherwise the request is resent under its ID.
   const std::pair before(home.executor(), home.role());
@@ -452,6 +479,10 @@ void Reader::complete_program(OpId op, KeyReadReply&& reply) {
                                            should_avoid_local(pending.placement), turn);
     if (next != 0 && turn.peers.is_available(next)) return read_next_replica(op);
   }
+  // Another owner may lack the writes whose replicas are counted.
+  if (quorum.client_read.counts_replicas && quorum.home.role() != HomeRole::kHome)
+    return fail(
+        op, rejected(ErrorCode::kUnavailable, "the key's home replica is unreachable", "retry"));
   ClientReply out;
   out.kind = ClientReply::Kind::kValue;
   out.value = std::move(reply.result);
@@ -508,7 +539,7 @@ bool Reader::try_merge_reads(OpId op) {
   if (quorum.write && quorum.write->mutation.has_read_first)
     return NodeContextTracker(*this).try_complete_read_first(op);
   // A copy may repeat the corruption of its source, so the other owners get a chance to contradict.
-  const bool asks_others = quorum.reads.copies != 0 && quorum.responses_needed > 1 &&
+  const bool asks_others = quorum.reads.copies != 0 && quorum.responses_needed.exceeds_one() &&
                            quorum.reads.all_replicas_until_us == 0;
   if (asks_others) {
     quorum.reads.all_replicas_until_us =

@@ -59,12 +59,14 @@ class Reader : Component {
   // Resends the read, or settles for the responses so far. Call when the stage kReadingOne or
   // kReadingQuorum is overdue.
   void retry(OpId op);
+  // Starts the read again, because the partition version has changed.
+  void adopt_new_owners(OpId op);
 
  private:
   // These two set up `quorum` for a program, or for a read that merges entries. They return the
   // number of owners that the request needs.
-  uint8_t plan_program(AdmittedRequest& request, const Bucket& bucket, QuorumState& quorum) const;
-  uint8_t plan_merge(AdmittedRequest& request, const Bucket& bucket, QuorumState& quorum) const;
+  Quorum plan_program(AdmittedRequest& request, const Bucket& bucket, QuorumState& quorum) const;
+  Quorum plan_merge(AdmittedRequest& request, const Bucket& bucket, QuorumState& quorum) const;
   void read_next_replica(OpId op);
   void send_reads(OpId op, OwnerMask to);
   void schedule_home_retry(RequestState& pending);

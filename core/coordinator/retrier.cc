@@ -1,6 +1,7 @@
 #include "core/coordinator/retrier.h"
 
 #include <algorithm>
+#include <bit>
 #include <set>
 #include <utility>
 #include <vector>
@@ -130,9 +131,11 @@ void Retrier::expire(OpId op) {
   if (!unknown && quorum && quorum->awaits_handoff()) {
     return fail(
         op, ClientError{ErrorCode::kUnavailable, Outcome::kRejected,
-                        absl::StrCat("the request needs ", quorum->largest_quorum(),
-                                     " replicas, and the partition has ", quorum->sets.max_quorum(),
-                                     " until its handoff completes"),
+                        absl::StrCat(
+                            "the request needs ",
+                            quorum->largest_quorum().of(size_t(std::popcount(quorum->sets.owners))),
+                            " replicas, and the partition has ", quorum->sets.max_quorum(),
+                            " until its handoff completes"),
                         "retry; `vordb-cli cluster handoff` shows the progress"});
   }
   if (!unknown && quorum && quorum->error) {
@@ -207,7 +210,7 @@ void Retrier::apply_configuration(OpId op) {
   quorum.home.reset();
   if (pending.awaits_bytes) return;  // resume_with_bytes() starts the attempt
   if (quorum.write) return Writer(*this).adopt_new_owners(op);
-  Reader(*this).read(renew_id(op), ReadStep::kQuery);
+  Reader(*this).adopt_new_owners(op);
 }
 
 // Ends a request on a dropped bucket. A mutation that was sent to an owner may have been applied,

@@ -37,14 +37,12 @@ ClientError bucket_not_found(std::string_view name) {
 }
 
 // Without a majority of the Paxos acceptors, this node may have missed that an operator has created
-// the database with higher quorums than the default. That cannot happen if several members share a
-// single acceptor, as in a cluster of two, where such a creation needs all members (H9).
+// the database with higher quorums than the default (H9).
 std::optional<ClientError> check_bucket(const Bucket* bucket, std::string_view name,
                                         const Turn& turn) {
   if (!bucket) return bucket_not_found(name);
   const Configuration& configuration = turn.configuration;
   if (!bucket->is_redis() || !configuration.unopened_databases.contains(bucket->id) ||
-      cluster::has_single_acceptor(configuration) ||
       cluster::has_available_majority(configuration, turn.peers))
     return std::nullopt;
   return rejected(ErrorCode::kUnavailable,
@@ -65,6 +63,9 @@ bool is_granted(const ClientRequest& request, const Configuration& configuration
   if (request.runs_script &&
       !has_permission(configuration, request.user, Permission::kScript, bucket))
     return false;
+  if (request.restores_long_key &&
+      !has_permission(configuration, request.user, Permission::kBuckets, bucket))
+    return false;
   if (has_permission(configuration, request.user, basic_permission(request), bucket)) return true;
   if (request.operation == Operation::kGetBucket)
     return can_see_bucket(configuration, request.user, bucket);
@@ -80,6 +81,8 @@ ClientError permission_error(const ClientRequest& request, const Configuration& 
     missing = Permission::kRead;
   if (request.runs_script && has_permission(configuration, request.user, missing, bucket))
     missing = Permission::kScript;
+  if (request.restores_long_key && has_permission(configuration, request.user, missing, bucket))
+    missing = Permission::kBuckets;
   return forbidden_error(missing, bucket);
 }
 
@@ -188,16 +191,16 @@ std::optional<ClientError> check_quorum(const ClientRequest& request, const Buck
         ErrorCode::kBadRequest, absl::StrCat(is_write ? "w" : "r", " is too large: ", requested),
         absl::StrCat("use a value from 1 to the bucket's replication_n, which is ", int(n)));
   }
-  const uint32_t bucket_quorum = is_write ? bucket.config.write_quorum : bucket.config.read_quorum;
-  const uint32_t needed = requested == 0 ? bucket_quorum : requested;
+  const Quorum needed = is_write ? write_quorum(bucket, requested) : read_quorum(bucket, requested);
   // A shortcut that avoids building the OwnerSets: this node is an owner, so one replica exists.
-  if (needed == 1 && is_local_quorum(placement, turn)) return std::nullopt;
+  if (needed.count == 1 && is_local_quorum(placement, turn)) return std::nullopt;
   return check_replica_count(needed, OwnerSets::of(turn.configuration, placement, turn.site.id),
                              turn);
 }
 
-std::optional<ClientError> check_replica_count(unsigned needed, const OwnerSets& sets,
+std::optional<ClientError> check_replica_count(Quorum quorum, const OwnerSets& sets,
                                                const Turn& turn) {
+  const unsigned needed = quorum.count;  // a share fits any number of members
   if (needed <= sets.max_quorum()) return std::nullopt;
   const size_t members = count_remaining_members(turn.configuration, turn.site.id);
   if (needed <= members) return std::nullopt;

@@ -48,7 +48,7 @@ std::optional<ClientError> check_quorum(const ClientRequest& request, const Buck
                                         PlacementId placement, const Turn& turn);
 // Checks that this site can have `needed` replicas, because quorums are never lowered. With enough
 // members but too few owners, the check passes, and the request waits for a move that adds them.
-std::optional<ClientError> check_replica_count(unsigned needed, const OwnerSets& sets,
+std::optional<ClientError> check_replica_count(Quorum quorum, const OwnerSets& sets,
                                                const Turn& turn);
 // Checks the size of the elements, the expiration time, the causal token and the quorum of a
 // mutation. `mutation.placement` and `mutation.causal_context` must already be set.

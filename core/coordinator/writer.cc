@@ -85,7 +85,7 @@ std::string scoped_request_token(const ClientRequest& request, BucketId bucket) 
 
 // Returns the initial state for a mutation that is not, or is no longer, on the direct path. With
 // `read_first`, each attempt begins with a quorum read.
-Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint8_t w,
+Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, Quorum w,
                                bool read_first, const Turn& turn) {
   Box<QuorumState> box = Box<QuorumState>::make();
   QuorumState& quorum = *box;
@@ -95,25 +95,25 @@ Box<QuorumState> plan_mutation(KeyMutation&& planned, const Bucket& bucket, uint
   quorum.sets = OwnerSets::of(turn.configuration, mutation.placement, turn.site.id);
   quorum.w = w;
   quorum.write->needs_read = read_first;
-  quorum.responses_needed = bucket.config.read_quorum;
+  quorum.responses_needed = bucket.quorums().read;
   if (mutation.home_role != HomeRole::kNone) quorum.home = HomeRoute::required();
   quorum.read = read_for_mutation(mutation, bucket, turn);
   if (!types::data_type(bucket).layout().is_single_entry() &&
       mutation.operation == Operation::kDelete) {
     // A deletion that finds nothing must still write the earlier removals back to W owners. The
     // mutator may have forgotten the removed subkeys, so W owners are read to learn them.
-    quorum.responses_needed = std::max(quorum.responses_needed, bucket.config.write_quorum);
+    quorum.responses_needed = joint(quorum.responses_needed, bucket.quorums().write);
   }
   return box;
 }
 
 // If W + R > N, lets the mutator of a program obtain the quorums itself (H7). Returns the write
 // quorum that is left to the coordinator: 1 in that case, and otherwise `w`.
-uint8_t delegate_quorums(const Bucket& bucket, uint8_t w, KeyMutation& mutation,
-                         RequestState& pending, const Turn& turn) {
-  const bool is_sole = w == 1 && is_sole_owner(mutation.placement, turn);
-  mutation.quorums =
-      bucket.is_strict() && !is_sole ? owner_quorums(bucket, /*r=*/0) : OwnerQuorums{};
+Quorum delegate_quorums(const Bucket& bucket, Quorum w, KeyMutation& mutation,
+                        RequestState& pending, const Turn& turn) {
+  const bool delegates =
+      bucket.is_strict() && bucket.is_redis() && !is_sole_quorum(w, mutation.placement, turn);
+  mutation.quorums = delegates ? owner_quorums(bucket, /*r=*/0) : OwnerQuorums{};
   if (mutation.quorums.write == 0) return w;
   pending.quorum_bucket = 0;  // the mutator follows later increases of the bucket's quorums
   return 1;
@@ -122,15 +122,17 @@ uint8_t delegate_quorums(const Bucket& bucket, uint8_t w, KeyMutation& mutation,
 // Returns an error if `w` owners are available, but too many of them have a full disk. The write
 // would time out, and in a strict bucket its key would stay unreadable until the owners accept it.
 std::optional<ClientError> check_free_space(const KeyMutation& mutation, const Bucket& bucket,
-                                            uint8_t w, const Turn& turn) {
+                                            Quorum w, const Turn& turn) {
   if (w == 1 || turn.peers.full_nodes.empty()) return std::nullopt;
-  int available = 0, full = 0;
-  for (const NodeNumber owner : turn.configuration.owners(mutation.placement, turn.site.id)) {
+  const auto owners = turn.configuration.owners(mutation.placement, turn.site.id);
+  const size_t needed = w.of(owners.size());
+  size_t available = 0, full = 0;
+  for (const NodeNumber owner : owners) {
     if (!turn.peers.is_available(owner)) continue;
     ++available;
-    full += int{turn.peers.is_full(owner)};
+    full += size_t{turn.peers.is_full(owner)};
   }
-  if (available < w || available - full >= w ||
+  if (needed == 1 || available < needed || available - full >= needed ||
       !types::data_type(bucket).traits(mutation, bucket).adds_data)
     return std::nullopt;
   return rejected(ErrorCode::kDiskFull,
@@ -175,15 +177,16 @@ void Writer::start(AdmittedRequest&& request, const Bucket& bucket) {
     mutation.request_token = scoped_request_token(request, bucket.id);
   if (can_expire(bucket)) mutation.now_ms = shared.hlc.tick(turn.env.clock.now()).ms();
 
-  const auto requested_w = uint8_t(request.w == 0 ? bucket.config.write_quorum : request.w);
+  const Quorum requested_w = write_quorum(bucket, request.w);
   if (std::optional<ClientError> error = check_free_space(mutation, bucket, requested_w, turn))
     return reject(request, *std::move(error));
-  const uint8_t w = delegate_quorums(bucket, requested_w, mutation, pending, turn);
-  const bool sole = w == 1 && is_sole_owner(mutation.placement, turn);
+  const Quorum w = delegate_quorums(bucket, requested_w, mutation, pending, turn);
+  const bool sole = is_sole_quorum(w, mutation.placement, turn);
   const bool is_dependent =
       !type.layout().runs_programs && type.traits(mutation, bucket).depends_on_state;
-  // If W + R > N, the mutator must act on the state of a read quorum (C16). A sole owner has it.
-  const bool read_first = !sole && is_dependent && bucket.is_strict();
+  // If W + R > N, the mutator must act on the state of a read quorum (C16).
+  const bool read_first =
+      is_dependent && bucket.is_strict() && (!sole || bucket.quorums().read.count == 1);
   // If W + R <= N, it must still supersede the writes that this node has shown to clients (D19). A
   // higher timestamp suffices for a register. Other types may need the writes on the mutator.
   mutation.uses_node_context = is_dependent && uses_node_context(bucket, turn);
@@ -200,8 +203,10 @@ void Writer::start(AdmittedRequest&& request, const Bucket& bucket) {
                 (sole || !turn.peers.is_full(turn.node))
           : any_owner && !should_avoid_local(mutation.placement);
   // The read quorum that precedes the mutation, obtained here or by the mutator. 0: none.
-  const uint8_t r = read_first ? bucket.config.read_quorum : mutation.quorums.read;
-  if (w == 1 && r == 0 && !is_large && is_local && is_local_quorum(mutation.placement, turn)) {
+  const Quorum r = read_first ? bucket.quorums().read : mutation.quorums.read;
+  // A sole owner has the state of every quorum.
+  if (is_local &&
+      (sole || (w == 1 && r == 0 && !is_large && is_local_quorum(mutation.placement, turn)))) {
     mutation.timeout_ms = pending.apply_timeout_ms(turn);
     mutation.op = shared.requests.insert(std::move(pending));
     const ActorId to{ActorKind::kVnode, 0, mutation.placement};
@@ -210,7 +215,7 @@ void Writer::start(AdmittedRequest&& request, const Bucket& bucket) {
   }
   pending.quorum = plan_mutation(std::move(mutation), bucket, w, read_first, turn);
   if (r != 0) {
-    const uint8_t needed = read_first ? pending.quorum->responses_needed : r;
+    const Quorum needed = read_first ? pending.quorum->responses_needed : r;
     if (std::optional<ClientError> error = check_replica_count(needed, pending.quorum->sets, turn))
       return reject(request, *std::move(error));
   }
@@ -454,7 +459,7 @@ void Writer::restart_after_flush(OpId op) {
   mutation.key_hash = cluster::ring_hash(bucket->id, mutation.key);
   mutation.placement = pending.placement =
       placement_of(*bucket, mutation.key, mutation.key_hash, turn.configuration);
-  const uint8_t w = delegate_quorums(*bucket, bucket->config.write_quorum, mutation, pending, turn);
+  const Quorum w = delegate_quorums(*bucket, bucket->quorums().write, mutation, pending, turn);
   pending.quorum = plan_mutation(std::move(mutation), *bucket, w, /*read_first=*/false, turn);
   write(renew_id(op), WriteStep::kChooseOwner);
 }
@@ -615,7 +620,7 @@ bool Writer::try_write_back_unmodified(OpId op) {
                    quorum->sets.has_quorum(quorum->write->mutation_holders, quorum->w),
                "a write must be on W owners of each set before its reply (C13)");
   quorum->push.subkeys = unmodified_subkeys(*pending, turn);
-  if (quorum->w <= 1 || quorum->push.subkeys.empty()) return false;
+  if (!quorum->w.exceeds_one() || quorum->push.subkeys.empty()) return false;
   const OwnerMask mutator = quorum->sets.bit(quorum->write->mutator) & quorum->sets.members;
   // Only the mutator is known to have that state, and it is no longer an owner.
   if (mutator == 0) {

@@ -173,6 +173,8 @@ void Broker::deliver(const std::set<SubscriberId>& ids, const std::string& head,
     slice.charge_item(head);
     Subscriber& subscriber = subscribers_.at(id);
     if (subscriber.drop_reason) continue;
+    ++delivery.receivers;
+    if (delivery.is_dry_run) continue;
     // Only the backlogs own a body, so that pop_message() recognizes the last reference.
     std::shared_ptr<const std::string> body = delivery.body.lock();
     if (!body) {
@@ -186,7 +188,6 @@ void Broker::deliver(const std::set<SubscriberId>& ids, const std::string& head,
     }
     if (subscriber.backlog.empty()) subscriber.wake();
     push_message(subscriber, {head, std::move(body)});
-    ++delivery.receivers;
     if (subscriber.backlog_bytes > kMaxBacklogBytes) drop(subscriber, kBacklogReason);
   }
   limit_backlogs();

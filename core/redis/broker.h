@@ -64,6 +64,7 @@ class Broker {
   // The progress of one message.
   struct Delivery {
     size_t receivers = 0;                     // the subscriptions that have received it
+    bool is_dry_run = false;                  // they are only counted
     std::optional<std::string> next_pattern;  // nullopt: it has not started
     std::weak_ptr<const std::string> body;
     int64_t match_steps = 0;

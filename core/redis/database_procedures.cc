@@ -156,7 +156,9 @@ Task delete_keys(Job& job, std::string_view database, std::string* error) {
     }
     co_await list_page(job, page.next, kFullScanPage, &page, database);
     // A node without a majority can neither list nor write a database that was never opened (H9).
-    if (host.configuration().bucket(database)) *error = page.error;
+    // With overlapping quorums, it must not claim that this is empty.
+    const Bucket* unopened = host.configuration().unopened_database(database);
+    if (!unopened || unopened->is_strict()) *error = page.error;
     co_await job.send_all(page.keys.size(), make, take);
   } while (error->empty() && page.next != 0);
 }

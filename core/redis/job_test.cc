@@ -70,7 +70,8 @@ class Host final : public SessionHost {
   std::vector<SlowRequest> slow_log() const override { return {}; }
   void reset_slow_log() override {}
   std::map<std::string, std::string> parameters() const override { return {}; }
-  bool set_parameter(const std::string&, std::string_view) override { return false; }
+  uint64_t received_bytes() const override { return 0; }
+  void set_slow_threshold_us(uint64_t) override {}
 
   Session session_{*this, {}};
   std::deque<std::pair<uint32_t, ClientRequest>> waiting_;

@@ -42,8 +42,9 @@ bool NodeServices::advance(NodeCommand& command, Slice& slice) {
   const Arguments args = command.arguments;
   ReplyWriter out(&command.reply, /*is_resp3=*/false);
   const Broker::Topics& channels = broker.topics(SubscriptionKind::kChannel);
-  if (args[0] == "publish" && args.size() == 3) {
-    if (!broker.publish(args[1], args[2], command.delivery, slice)) return false;
+  command.delivery.is_dry_run = args[0] == "receivers" && args.size() == 2;
+  if (command.delivery.is_dry_run || (args[0] == "publish" && args.size() == 3)) {
+    if (!broker.publish(args[1], args.back(), command.delivery, slice)) return false;
     out.integer(int64_t(command.delivery.receivers));
   } else if (args[0] == "numsub") {
     for (size_t& next = command.next_argument; next < args.size(); ++next) {

@@ -19,6 +19,7 @@ inline constexpr std::string_view kPubSubResource = "redis-pubsub";
 // A command for this node alone. Its reply is in RESP2:
 //
 //   publish CHANNEL MESSAGE   the number of receivers
+//   receivers CHANNEL         that number, without a message
 //   numsub CHANNEL...         one integer per channel
 //   channels PATTERN          the matching channels that have subscribers, as sorted bulk strings
 //   patterns                  likewise, the patterns that have subscribers

@@ -79,6 +79,25 @@ Task merge_names(Job& job, Arguments query, bool counts_only) {
   job.output += names;
 }
 
+// The count precedes the message, because a subscriber may leave once it has received that. It also
+// serves the commands that had arrived when it began, so a pipeline needs few round trips.
+Task count_remote_receivers(Job& job, std::string_view channel) {
+  constexpr uint64_t kReuseUs = 10'000;
+  const SessionHost& host = job.session.host;
+  Session::RemoteReceivers& known = job.session.remote_receivers;
+  if (known.channel == channel && known.received_bytes == host.received_bytes() &&
+      host.monotonic_us() < known.expires_us)
+    co_return;
+  known = {std::string(channel), host.received_bytes()};
+  ClientRequest request = job.session.make_database_request(Operation::kRedisBroadcast);
+  request.value = encode_command(ArgumentList{"receivers", channel});
+  request.all_replicas = request.is_site_query = true;
+  ClientReply reply;
+  co_await job.send(std::move(request), &reply);
+  for (std::string_view response : reply.items) known.count += take_number(response);
+  known.expires_us = host.monotonic_us() + kReuseUs;
+}
+
 }  // namespace
 
 Task subscribe(Job& job, Arguments args) {
@@ -134,10 +153,14 @@ Task publish(Job& job, Arguments args) {
     co_return job.out().error(oversize_error("channel name", args[1].size(), kMaxKeyBytes));
   if (args[2].size() > kMaxValueBytes)
     co_return job.out().error(oversize_error("message", args[2].size(), kMaxValueBytes));
+  if (job.session.host.configuration().members.size() > 1)
+    co_await count_remote_receivers(job, args[1]);
   const ArgumentList command{"publish", args[1], args[2]};
   std::vector<std::string> replies;
   co_await job.broadcast(command, &replies, /*is_query=*/false);
-  if (!replies.empty()) job.out().raw(replies[0]);
+  if (replies.empty()) co_return;
+  std::string_view local = replies[0];
+  job.out().integer(take_number(local) + job.session.remote_receivers.count);
 }
 
 Task pubsub_channels(Job& job, Arguments args) {

@@ -17,27 +17,42 @@ constexpr size_t kMaxNames = 1000;  // of sections, parameters or commands in on
 constexpr std::string_view kTooManyNamesError =
     "ERR the command has more than 1,000 arguments; split it into smaller ones";
 
-// The parameters that common clients and tools read.
-std::map<std::string, std::string> default_parameters() {
-  return {{"appendonly", "yes"}, {"databases", "16"},
-          {"maxmemory", "0"},    {"maxmemory-policy", "noeviction"},
-          {"save", ""},          {"notify-keyspace-events", ""},
-          {"timeout", "0"}};
+constexpr std::string_view kSlowLogParameter = "slowlog-log-slower-than";
+
+// The parameters that common clients and tools read, with the values that describe VorDB.
+std::map<std::string, std::string> parameters_of(const SessionHost& host) {
+  std::map<std::string, std::string> parameters = host.parameters();
+  parameters.insert({{"appendonly", "yes"},
+                     {"databases", "16"},
+                     {"maxmemory", "0"},
+                     {"maxmemory-policy", "noeviction"},
+                     {"save", ""},
+                     {"notify-keyspace-events", ""},
+                     {"timeout", "0"}});
+  return parameters;
 }
 
-std::string parameter_error(const std::string& name, std::string_view value) {
-  std::string_view reason;
-  if (name == "requirepass") {
+// A client may set a parameter only to the value that it has, unless the change takes effect.
+std::string parameter_error(const SessionHost& host, const std::string& name,
+                            std::string_view value) {
+  const std::map<std::string, std::string> parameters = parameters_of(host);
+  const auto known = parameters.find(name);
+  std::string reason;
+  if (name == kSlowLogParameter) {
+    if (!parse_integer(value)) reason = "the value must be an integer, in microseconds";
+  } else if (name == "requirepass") {
     reason = "manage users with `vordb-cli user` instead";
-  } else if (name == "notify-keyspace-events" && !value.empty()) {
-    reason = kNoNotificationsReason;
-  } else if (name == "slowlog-log-slower-than" && !parse_integer(value)) {
-    reason = "the value must be an integer, in microseconds";
-  } else if (name.size() > kMaxParameterBytes || value.size() > kMaxParameterBytes) {
-    reason = "names and values are limited to 256 bytes";
-  } else {
-    return {};
+  } else if (name == "min-replicas-to-write") {
+    reason = "set the database's level with `vordb-cli bucket update` instead";
+  } else if (known == parameters.end()) {
+    reason = "VorDB has no such parameter; omit it, and see `vordb --help` for the node's settings";
+  } else if (!matches_keyword(value, known->second)) {
+    reason = name == "notify-keyspace-events"
+                 ? std::string(kNoNotificationsReason)
+                 : concat({"VorDB supports only the value '", known->second, "', not '",
+                           value.substr(0, kMaxParameterBytes), "'; omit the parameter"});
   }
+  if (reason.empty()) return {};
   return concat({"ERR CONFIG SET failed (possibly related to argument '",
                  name.substr(0, kMaxParameterBytes), "') - ", reason});
 }
@@ -221,18 +236,8 @@ Task role(Job& job, Arguments) {
   job.out().array(0);
 }
 
-Task wait(Job& job, Arguments args) {
-  if (!parse_integer(args[1])) co_return job.out().error(kIntegerError);
-  const std::optional<int64_t> timeout = parse_integer(args[2]);
-  if (!timeout) co_return job.out().error("ERR timeout is not an integer or out of range");
-  if (*timeout < 0) co_return job.out().error("ERR timeout is negative");
-  const Bucket* bucket = job.session.host.configuration().bucket(job.session.client.database);
-  job.out().integer(bucket ? bucket->config.write_quorum - 1 : 0);
-}
-
 Task config_get(Job& job, Arguments args) {
-  std::map<std::string, std::string> parameters = job.session.host.parameters();
-  parameters.merge(default_parameters());
+  const std::map<std::string, std::string> parameters = parameters_of(job.session.host);
   std::map<std::string, std::string> matching;
   GlobMatcher glob;
   for (const std::string_view argument : args.subspan(2)) {
@@ -257,14 +262,12 @@ Task config_set(Job& job, Arguments args) {
   if (args.size() > kMaxNames) co_return job.out().error(kTooManyNamesError);
   if (args.size() % 2 != 0) co_return job.out().error(kSyntaxError);
   for (size_t i = 2; i < args.size(); i += 2) {
-    const std::string error = parameter_error(to_lower(args[i]), args[i + 1]);
+    const std::string error = parameter_error(job.session.host, to_lower(args[i]), args[i + 1]);
     if (!error.empty()) co_return job.out().error(error);
   }
   for (size_t i = 2; i < args.size(); i += 2) {
-    if (!job.session.host.set_parameter(to_lower(args[i]), args[i + 1]))
-      co_return job.out().error(
-          "ERR CONFIG SET failed - the node cannot store further parameters; VorDB ignores them, "
-          "so omit this command");
+    if (matches_keyword(args[i], kSlowLogParameter))
+      job.session.host.set_slow_threshold_us(uint64_t(*parse_integer(args[i + 1])));
   }
   job.out().ok();
 }

@@ -346,6 +346,7 @@ void Session::complete(uint32_t tag, ClientReply&& reply) {
 }
 
 void Session::finish_reply(const std::string& bucket, ClientReply* reply) {
+  has_failed_write |= reply->error.outcome == Outcome::kUnknown;
   host.audit_reply(bucket, reply);
   if (reply->kind != ClientReply::Kind::kError) return;
   if (reply->error.code == ErrorCode::kBucketNotFound && database_number(bucket) >= 0) {
@@ -412,6 +413,12 @@ ClientRequest Session::key_request(const Command& command, Arguments arguments,
   request.value = std::move(encoded);
   request.is_resp3 = client.is_resp3;
   request.returns_data = returns_data(command, arguments);
+  if (const uint32_t ring_size = host.configuration().ring_size;
+      command.has(Command::kWrites) && ring_size != 0) {
+    std::vector<bool>& partitions = written_partitions[client.database];
+    partitions.resize(ring_size);
+    partitions[partition_of(request.key, ring_size)] = true;
+  }
   return request;
 }
 

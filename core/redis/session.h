@@ -128,6 +128,17 @@ class Session {
   // ---- used by jobs
   SessionHost& host;
   ClientInfo client;
+  // For WAIT: by database, the partitions with writes that a replica may still lack.
+  using WrittenPartitions = std::map<std::string, std::vector<bool>>;
+  WrittenPartitions written_partitions;
+  bool has_failed_write = false;  // one of those writes may not have reached its quorum
+  // For PUBLISH: the latest count of a channel's receivers on the other nodes of this site.
+  struct RemoteReceivers {
+    std::string channel;
+    uint64_t received_bytes = 0;  // the connection's input when the count began
+    uint64_t expires_us = 0;
+    int64_t count = 0;
+  } remote_receivers;
   std::optional<Transaction> transaction;  // set between MULTI and EXEC
   std::optional<Watch> watch;              // set between WATCH and EXEC
   Broker::SubscriberId subscriber = 0;     // 0: the broker does not know this session

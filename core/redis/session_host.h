@@ -96,6 +96,7 @@ class SessionHost {
   virtual uint64_t wall_us() const = 0;
   virtual uint64_t monotonic_us() const = 0;
   virtual uint64_t random() = 0;
+  virtual uint64_t received_bytes() const = 0;  // from this connection
 
   // Calls `use` with exclusive access to the state that the node's sessions share.
   virtual void with_services(absl::FunctionRef<void(NodeServices&)> use) = 0;
@@ -121,10 +122,9 @@ class SessionHost {
   virtual bool close_client(uint64_t id) = 0;
   virtual std::vector<SlowRequest> slow_log() const = 0;  // newest first
   virtual void reset_slow_log() = 0;
-  // The values that clients have stored with CONFIG SET. set_parameter() returns false if too many
-  // are stored.
+  virtual void set_slow_threshold_us(uint64_t threshold_us) = 0;
+  // The parameters of CONFIG GET whose values depend on the node.
   virtual std::map<std::string, std::string> parameters() const = 0;
-  virtual bool set_parameter(const std::string& name, std::string_view value) = 0;
 };
 
 }  // namespace vordb::redis

@@ -14,6 +14,7 @@
 #include "core/env/shard_fault_points.h"
 #include "core/env/shard_knobs.h"
 #include "core/shard/corrected_clock.h"
+#include "core/shard/cut_off.h"
 #include "core/shard/home_report.h"
 #include "core/shard/muted_network.h"
 #include "core/shard/shard_impl.h"
@@ -141,6 +142,8 @@ struct Shard::Call final : LocalVnodes {
   void apply_configuration(std::shared_ptr<const Configuration> configuration) {
     s.configuration = std::move(configuration);
     s.site = LocalSite::of(*s.configuration, s.start_state.node);
+    s.is_cut_off =
+        vordb::is_cut_off(*s.configuration, s.start_state.node, *s.options, s.peer_health);
     s.last_config_tick = s.ticks;
     update_peers();
     vnode::Turn turn = vnode_turn();
@@ -273,6 +276,8 @@ struct Shard::Call final : LocalVnodes {
   }
   void handle(ActorId, PeerHealth&& m) {
     const PeerHealth before = std::exchange(s.peer_health, std::move(m));
+    s.is_cut_off =
+        vordb::is_cut_off(*s.configuration, s.start_state.node, *s.options, s.peer_health);
     if (before.round_trips != s.peer_health.round_trips) update_peers();
     vnode::Turn turn = vnode_turn();
     for (const Member& member : s.configuration->members) {
@@ -423,9 +428,9 @@ struct Shard::Call final : LocalVnodes {
     out.is_paused = has_no_vnodes(s.service) || (rejects_writes && quiescent);
     out.has_corruption = env.disk.has_corruption();
     s.vnodes.add_to(out, *s.configuration);
-    out.has_passed_barrier &= !has_no_vnodes(s.service);
     out.lags_ms = s.remote_lags_ms(env.clock.wall_ms());
     add_homes(s.vnodes, vnode_turn(), s.peer_health, out);
+    out.has_passed_barrier &= !has_no_vnodes(s.service) && out.written_databases.empty();
     if (env.buggify(ShardFaultPoint::kDelayShardReport)) return;
     const bool due = s.ticks >= s.last_report_tick + env.knobs.shard.report_ticks ||
                      env.buggify(ShardFaultPoint::kRepeatShardReport);
@@ -620,8 +625,10 @@ bool Shard::is_ready() const {
   const std::shared_ptr<const Configuration> current = configuration();
   return current->is_member(node()) && current->member(node())->status != MemberStatus::kJoining &&
          !is_waiting_to_serve(service()) && !has_no_vnodes(service()) &&
-         !impl_->backlog.is_stalled() && impl_->site.has_replicas;
+         !impl_->backlog.is_stalled() && impl_->site.has_replicas && !is_cut_off();
 }
+
+bool Shard::is_cut_off() const { return impl_->is_cut_off; }
 
 NodeNumber Shard::node() const { return impl_->start_state.node; }
 
@@ -664,6 +671,7 @@ ShardStats Shard::stats(uint64_t now_ms) const {
       at_start.has_database() &&
       at_start.site_members(at_start.site_of(s.start_state.node)).size() > 1 &&
       !s.start_state.history.has_handed_over;
+  stats.is_cut_off = s.is_cut_off;
   stats.is_isolated = s.configuration->has_other_members(s.start_state.node) &&
                       std::all_of(s.configuration->members.begin(), s.configuration->members.end(),
                                   [&](const Member& member) {

@@ -99,6 +99,8 @@ class Shard {
   ServiceLevel service() const;
   // Whether the node is a member that serves requests from a working disk.
   bool is_ready() const;
+  // Whether it is unready because other nodes reach more quorums (C42). It still accepts requests.
+  bool is_cut_off() const;
   // This node's member number; 0 until it has joined a cluster.
   NodeNumber node() const;
 

@@ -51,7 +51,8 @@ struct Shard::Impl {
   VnodeSet vnodes;
   NodeContext node_context;
   PeerHealth peer_health;
-  DiskBacklog backlog;  // the disk's write backlog at the last tick
+  bool is_cut_off = false;  // see cut_off.h
+  DiskBacklog backlog;      // the disk's write backlog at the last tick
   std::map<NodeNumber, MemberEndpoint> endpoints;
   ServiceLevel service = ServiceLevel::kNormal;
   ClockStatus clock;
@@ -81,9 +82,9 @@ struct Shard::Impl {
   void add_to(Fingerprint& fingerprint) const;
 
   VORDB_FIELDS(Impl, index, options, start_state, configuration, site, membership, coordinator,
-               vnodes, node_context, peer_health, backlog, endpoints, service, clock, cache, ticks,
-               pause, last_tick_us, is_stopping, last_config_tick, last_converged_ms, last_report,
-               last_report_tick, outbox, requests, queued_requests, queued_messages,
+               vnodes, node_context, peer_health, is_cut_off, backlog, endpoints, service, clock,
+               cache, ticks, pause, last_tick_us, is_stopping, last_config_tick, last_converged_ms,
+               last_report, last_report_tick, outbox, requests, queued_requests, queued_messages,
                next_outbox_index, next_request, is_dispatching, has_membership_write, commits,
                rejected_messages)
 };

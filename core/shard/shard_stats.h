@@ -99,6 +99,7 @@ struct ShardStats {
   LagHistogram convergence;  // sampled time from local commit until all owners have acknowledged
   std::map<NodeNumber, PeerStats> peers;
   std::vector<NodeNumber> suspected_members;  // members that are not expected to respond
+  bool is_cut_off = false;                    // see Shard::is_cut_off()
   bool is_isolated = false;                   // there are other members, and all are suspected
   bool has_site_replicas = true;              // see LocalSite::has_replicas
   // The members that must confirm that this node's disk is not a stale clone before it serves

@@ -14,6 +14,7 @@
 #include "core/tool/dump_file.h"
 #include "core/tool/redis_records.h"
 #include "core/tool/tool_json.h"
+#include "core/wire/client_convert.h"
 
 namespace vordb {
 namespace {
@@ -49,7 +50,14 @@ class Dumper final : RedisKeyReader {
         error.add_hint("To continue the dump, repeat the command with --resume.");
       throw;
     }
-    const std::vector<std::string> warnings = trailer_warnings(totals());
+    std::vector<std::string> warnings = trailer_warnings(totals());
+    // No bucket has this name, so only a grant on all buckets covers it.
+    if (!header_.has_selection() && !client_.has_permission(Permission::kRead, ""))
+      warnings.emplace_back(
+          "the dump omits the buckets that this user cannot read; grant it read:*, or name the "
+          "buckets");
+    if (!arguments_.users && !header_.has_selection() && client_.initial_buckets().has_users())
+      env_.inform("the dump does not contain the cluster's users; pass --users to include them");
     for (const std::string& warning : warnings) env_.warn(warning);
     if (file_ && has_earlier_file() && (!warnings.empty() || !(replaces_file || arguments_.yes))) {
       file_->sync_file();
@@ -87,12 +95,14 @@ class Dumper final : RedisKeyReader {
 
   void check_read_quorum(const pb::BucketConfig& bucket) const {
     const uint32_t members = client_.initial_buckets().member_count();
-    const int64_t r = arguments_.r == 0 ? bucket.read_quorum() : client_.read_quorum(bucket);
+    const BucketQuorums quorums = quorums_of(bucket);
+    const uint32_t r = client_.read_quorum(bucket);
     // In a bucket with overlapping quorums, a read also writes its result to W replicas.
-    const bool writes_back = arguments_.r != 1 && r >= bucket.read_quorum() &&
-                             (r > 1 || members > 1) &&
+    const bool writes_back = r != 1 && (r == 0 || r >= bucket.read_quorum()) &&
+                             (r > 1 || quorums.read.count > 1 || members > 1) &&
                              bucket.write_quorum() + bucket.read_quorum() > bucket.replication_n();
-    const int64_t needed = std::max(r, writes_back ? bucket.write_quorum() : 0);
+    const uint32_t needed =
+        std::max<uint32_t>(r == 0 ? quorums.read.count : r, writes_back ? quorums.write.count : 0);
     if (needed <= members) return;
     throw CommandError(
         kCliRejected, "UNAVAILABLE",

@@ -10,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "core/api/redis_database.h"
 #include "core/base/big_endian.h"
 #include "core/base/utf8.h"
@@ -325,16 +326,16 @@ void DumpReader::validate(const std::string& bucket_name, pb::DumpRecord& record
                      to_string(type_of(bucket)), to_string(type)));
   }
   if (is_redis(bucket)) {
-    if (const std::string problem = check_redis_size_limits(record); !problem.empty())
-      fail("a Redis key " + problem);
+    if (const std::string problem = check_redis_size_limits(record, /*allows_long_key=*/true);
+        !problem.empty())
+      fail(fmt::format("the Redis key {} in the bucket {} {}",
+                       absl::CHexEscape(record.key().substr(0, 64)), bucket_name, problem));
     for (const pb::DumpField& member : record.scores()) {
       if (!redis::parse_score(member.value())) fail("a score must be a number, inf or -inf");
     }
   } else if (record.key().empty() || !is_utf8(record.key()) ||
              !std::all_of(record.elements().begin(), record.elements().end(), is_utf8)) {
     fail("a key must not be empty, and keys and elements must be valid UTF-8");
-  } else if (!record.elements().empty() && record.key().size() > types::kMaxCollectionKeyBytes) {
-    fail(fmt::format("the key of a set may have at most {} bytes", types::kMaxCollectionKeyBytes));
   } else if (record.expires_at() > Hlc::kMaxMs) {
     fail(fmt::format("expires_at must be at most {}", Hlc::kMaxMs));
   }

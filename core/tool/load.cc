@@ -105,6 +105,9 @@ class Loader {
       bucket.set_name(arguments_.into);
     }
     if (arguments_.quorums.empty()) return bucket;
+    bucket.clear_consistency();
+    bucket.clear_write_share();
+    bucket.clear_read_share();
     bucket.set_write_quorum(arguments_.quorums[0]);
     bucket.set_read_quorum(arguments_.quorums[1]);
     bucket.set_replication_n(arguments_.quorums[2]);

@@ -14,6 +14,7 @@
 #include "core/tool/dump_file.h"
 #include "core/tool/redis_records.h"
 #include "core/tool/tool_json.h"
+#include "core/wire/client_convert.h"
 
 namespace vordb {
 namespace {
@@ -58,9 +59,9 @@ absl::Status check_dump_user(const pb::DumpUser& source) {
 
 std::string describe_settings(const pb::BucketConfig& bucket) {
   return fmt::format(
-      "{}, N={}, W={}, R={}",
+      "{}, N={}, {}",
       bucket.ttl_seconds() == 0 ? "no TTL" : fmt::format("TTL {} s", bucket.ttl_seconds()),
-      bucket.replication_n(), bucket.write_quorum(), bucket.read_quorum());
+      bucket.replication_n(), to_string(quorums_of(bucket)));
 }
 
 std::string describe_retained_settings(const pb::BucketConfig& retained,
@@ -68,10 +69,12 @@ std::string describe_retained_settings(const pb::BucketConfig& retained,
   std::string text =
       fmt::format("the bucket {} keeps its settings ({}) instead of ({})", retained.name(),
                   describe_settings(retained), describe_settings(wanted));
-  if (retained.write_quorum() != wanted.write_quorum() ||
-      retained.read_quorum() != wanted.read_quorum())
-    text += fmt::format("; to change its quorums, run `vordb-cli bucket update {} --w {} --r {}`",
-                        retained.name(), wanted.write_quorum(), wanted.read_quorum());
+  if (quorums_of(retained) == quorums_of(wanted)) return text;
+  const Consistency* level = find_consistency(quorums_of(wanted));
+  text += fmt::format(
+      "; to change its quorums, run `vordb-cli bucket update {} {}`", retained.name(),
+      level ? fmt::format("--consistency {}", level->name)
+            : fmt::format("--w {} --r {}", wanted.write_quorum(), wanted.read_quorum()));
   return text;
 }
 
@@ -202,7 +205,7 @@ std::string LoadTarget::check_bucket(const BucketLoad& load) {
   if (type_of(effective) != type_of(bucket))
     return fmt::format("exists with the type {} instead of {}", effective.type(),
                        to_string(type_of(bucket)));
-  const int64_t quorum = std::max(effective.write_quorum(), effective.read_quorum());
+  const uint32_t quorum = joint(quorums_of(effective).write, quorums_of(effective).read).count;
   const uint32_t members = client_.initial_buckets().member_count();
   if (quorum > members)
     return fmt::format("needs {} replicas, but the cluster has {}", quorum, members);
@@ -410,8 +413,11 @@ uint64_t LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
   // The quorums are those of the dump or of --quorums, and 0 if neither has any.
   if (retained && bucket.write_quorum() != 0) {
     pb::BucketConfig wanted = *retained;
+    wanted.clear_consistency();
+    wanted.clear_write_share();
+    wanted.clear_read_share();
     wanted.MergeFrom(bucket);
-    if (!MessageDifferencer::Equals(*retained, wanted))
+    if (describe_settings(*retained) != describe_settings(wanted))
       env_.warn(describe_retained_settings(*retained, wanted));
   }
   if (options_.replace && existing_.contains(bucket.name()))
@@ -431,7 +437,9 @@ uint64_t LoadTarget::prepare_bucket(const pb::BucketConfig& bucket) {
 }
 
 uint32_t LoadTarget::write_quorum(const std::string& bucket) const {
-  return uint32_t(existing_.at(bucket).write_quorum());
+  const pb::BucketConfig& config = existing_.at(bucket);
+  const size_t members = client_.initial_buckets().member_count();
+  return uint32_t(quorums_of(config).write.of(std::min(members, size_t(config.replication_n()))));
 }
 
 void LoadTarget::require_same_bucket(const std::string& bucket, uint64_t id) {

@@ -29,8 +29,10 @@ void append_set_additions(const std::string& bucket, pb::DumpRecord& record,
   pb::SetAddRequest* add = nullptr;
   size_t bytes = 0;
   for (std::string& element : *record.mutable_elements()) {
-    if (!add || size_t(add->elements_size()) == kMaxFrameItems || bytes >= kMaxFrameDataBytes) {
+    if (!add || size_t(add->elements_size()) == members_per_request(record, kMaxFrameItems) ||
+        bytes >= kMaxFrameDataBytes) {
       add = address(requests.emplace_back().mutable_set_add(), bucket, record);
+      add->set_restores_long_key(has_long_key(record));
       bytes = 0;
     }
     bytes += element.size();

@@ -190,13 +190,22 @@ pb::DumpRecord collection_record(const pb::DumpRecord& header, const CollectionT
   return record;
 }
 
-std::string check_redis_size_limits(const pb::DumpRecord& record) {
+bool has_long_key(const pb::DumpRecord& record) {
+  return record.key().size() > types::kMaxCollectionKeyBytes;
+}
+
+size_t members_per_request(const pb::DumpRecord& record, size_t limit) {
+  return has_long_key(record) ? limit * types::kMaxCollectionKeyBytes / record.key().size() : limit;
+}
+
+std::string check_redis_size_limits(const pb::DumpRecord& record, bool allows_long_key) {
   std::string problem;
   const auto check = [&](const char* what, const std::string& bytes, size_t limit) {
     if (bytes.size() > limit) problem = fmt::format("has {} of more than {} bytes", what, limit);
   };
-  check("a name", record.key(),
-        record.has_value() ? redis::kMaxKeyBytes : types::kMaxCollectionKeyBytes);
+  check(
+      "a name", record.key(),
+      record.has_value() || allows_long_key ? redis::kMaxKeyBytes : types::kMaxCollectionKeyBytes);
   check("a value", record.value(), redis::kMaxValueBytes);
   for (const std::string& member : record.elements())
     check("a member", member, redis::kMaxMemberBytes);
@@ -241,7 +250,8 @@ pb::Request next_redis_write(const std::string& bucket, const pb::DumpRecord& re
   std::vector<std::string_view> arguments = {is_hash ? "HSET" : has_scores ? "ZADD" : "SADD", ""};
   if (!record.list().empty()) arguments = {"EVAL", kAppendScript, "1", "", length};
   const size_t first = next,
-               end = std::min(item_count(record), next + redis::kMaxProgramMembers - 1);
+               end = std::min(item_count(record),
+                              next + members_per_request(record, redis::kMaxProgramMembers - 1));
   for (size_t bytes = 0; next < end; ++next) {
     const int i = int(next);
     const pb::DumpField* pair = is_hash      ? &record.fields(i)
@@ -259,7 +269,9 @@ pb::Request next_redis_write(const std::string& bucket, const pb::DumpRecord& re
   RedisCall call{record.key(), redis::encode_command(arguments)};
   // Each request sets the expiration time, so that an interrupted load leaves no key without one.
   if (expires) call.add({"PEXPIREAT", "", deadline});
-  return redis_request(bucket, call);
+  pb::Request request = redis_request(bucket, call);
+  request.mutable_redis()->set_restores_long_key(has_long_key(record));
+  return request;
 }
 
 }  // namespace vordb

@@ -118,7 +118,12 @@ pb::DumpRecord collection_record(const pb::DumpRecord& header, const CollectionT
 
 // If the record exceeds a VorDB size limit, returns a `reason` for skip_key(). Otherwise returns
 // an empty string.
-std::string check_redis_size_limits(const pb::DumpRecord& record);
+std::string check_redis_size_limits(const pb::DumpRecord& record, bool allows_long_key = false);
+
+// Whether the key exceeds the limit for collections, as one in a dump of an earlier version may.
+bool has_long_key(const pb::DumpRecord& record);
+// The number of members per request. Each repeats the key on disk, so a long key gets fewer.
+size_t members_per_request(const pb::DumpRecord& record, size_t limit);
 
 // Returns the request that writes the record's items from the index `next` on, and advances `next`
 // past those that fit. Except for lists, such requests may be repeated, and may run in any order.

@@ -29,6 +29,12 @@ inline Json bucket_json(const pb::BucketConfig& config) {
   json["replication_n"] = config.replication_n();
   json["write_quorum"] = config.write_quorum();
   json["read_quorum"] = config.read_quorum();
+  if (!config.consistency().empty()) {
+    json["consistency"] = config.consistency();
+  } else if (config.write_share() != 0 || config.read_share() != 0) {
+    json["write_share"] = config.write_share();
+    json["read_share"] = config.read_share();
+  }
   return json;
 }
 

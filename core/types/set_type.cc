@@ -87,7 +87,8 @@ class SetType final : public Collection {
     const bool is_update =
         request.operation == Operation::kSetAdd || request.operation == Operation::kSetRemove;
     if (is_update && request.elements.empty()) return missing_element("send 1 to 1,000 elements");
-    if (request.operation == Operation::kSetAdd && request.key.size() > kMaxCollectionKeyBytes) {
+    if (request.operation == Operation::kSetAdd && request.key.size() > kMaxCollectionKeyBytes &&
+        !request.restores_long_key) {
       return ClientError{
           ErrorCode::kBadRequest, Outcome::kRejected,
           "the key has " + std::to_string(request.key.size()) + " bytes",

@@ -287,7 +287,7 @@ void Dispatcher::on_peer_update(NodeNumber from, const Announcer::PeerUpdate& up
 void Dispatcher::on_configuration_change() {
   const uint64_t old_partition_version = vnode.roles.partition_version;
   const Home old_home = vnode.roles.home;
-  if (vnode.roles.has_database && !vnode.is_erased()) gate().update_settled_dots();
+  if (!vnode.is_erased()) gate().update_settled_dots();
   vnode.update_roles(turn.configuration);
   if (vnode.roles.partition_version != old_partition_version) gate().restart();
   features_.replication.update_roles(vnode.roles, old_partition_version);

@@ -38,7 +38,7 @@ void Vnode::step(KeyMutation&& mutation, Turn& turn) {
 
 // Listings and reads start no tasks, except to compare entries for a read quorum.
 void Vnode::step(KeyRead&& read, Turn& turn) {
-  if (read.quorums.read < 2) return dispatcher(turn).reader().begin(std::move(read));
+  if (!read.quorums.read.exceeds_one()) return dispatcher(turn).reader().begin(std::move(read));
   run_event(turn, [&](Dispatcher& events) { events.reader().begin(std::move(read)); });
 }
 

@@ -131,17 +131,17 @@ TEST_CASE("client codec: bucket presets and quorums") {
   config->set_name("b");
   CHECK(decode(message).request.config.write_quorum == 0);
   config->set_consistency("consistent");
-  CHECK(decode(message).request.config.write_quorum == 2);
-  CHECK(decode(message).request.config.read_quorum == 2);
-  config->set_consistency("paranoid");
+  CHECK(decode(message).request.config.quorums() == BucketQuorums{kMajority, kMajority});
+  config->set_consistency("session");
   config->set_replication_n(2);
+  config->set_write_quorum(3);
   CHECK(decode(message).error->message ==
         "BucketConfig.write_quorum: must be at most replication_n");
-  config->set_replication_n(3);
+  config->set_write_quorum(2);
   CHECK(!decode(message).error);
-  config->set_read_quorum(1);
+  config->set_read_quorum(2);
   CHECK(decode(message).error);
-  config->set_read_quorum(3);
+  config->set_read_quorum(1);
   CHECK(!decode(message).error);
   config->set_consistency("often");
   CHECK(decode(message).error);

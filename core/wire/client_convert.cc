@@ -37,13 +37,10 @@ absl::Status apply_preset(std::string_view name, BucketConfig* config) {
     return absl::InvalidArgumentError(absl::StrCat(
         "BucketConfig.consistency: ", must_be_one_of(consistency_names()), not_value(name)));
   }
-  if ((config->write_quorum != 0 && config->write_quorum != preset->write_quorum) ||
-      (config->read_quorum != 0 && config->read_quorum != preset->read_quorum)) {
+  if (!try_apply_level(*preset, *config)) {
     return absl::InvalidArgumentError(
         "BucketConfig.consistency: must agree with write_quorum and read_quorum");
   }
-  config->write_quorum = preset->write_quorum;
-  config->read_quorum = preset->read_quorum;
   return absl::OkStatus();
 }
 
@@ -68,6 +65,8 @@ absl::Status from_pb(const pb::BucketConfig& message, BucketConfig* config) {
   config->replication_n = uint8_t(message.replication_n());
   config->write_quorum = uint8_t(message.write_quorum());
   config->read_quorum = uint8_t(message.read_quorum());
+  config->write_share = Share(message.write_share());
+  config->read_share = Share(message.read_share());
   if (absl::Status status = apply_preset(message.consistency(), config); !status.ok())
     return status;
   // If replication_n is unset, the coordinator checks the quorums against the node's default.
@@ -87,6 +86,20 @@ void to_pb(const BucketConfig& config, pb::BucketConfig* message) {
   message->set_replication_n(config.replication_n);
   message->set_write_quorum(config.write_quorum);
   message->set_read_quorum(config.read_quorum);
+  message->set_write_share(uint32_t(config.write_share));
+  message->set_read_share(uint32_t(config.read_share));
+  if (const Consistency* level = find_consistency(config.quorums()))
+    message->set_consistency(level->name);
+}
+
+BucketQuorums quorums_of(const pb::BucketConfig& message) {
+  if (const Consistency* level = find_consistency(message.consistency())) return level->quorums;
+  BucketConfig config;
+  config.write_quorum = uint8_t(message.write_quorum());
+  config.read_quorum = uint8_t(message.read_quorum());
+  config.write_share = Share(message.write_share());
+  config.read_share = Share(message.read_share());
+  return config.quorums();
 }
 
 Operation operation_of(const pb::Request& message) {
@@ -126,6 +139,8 @@ absl::Status decode_body(Body* body, ClientRequest* request) {
   if constexpr (requires { body->r(); }) request->r = body->r();
   if constexpr (requires { body->all_replicas(); }) request->all_replicas = body->all_replicas();
   if constexpr (requires { body->expires_at(); }) request->expires_at_ms = body->expires_at();
+  if constexpr (requires { body->restores_long_key(); })
+    request->restores_long_key = body->restores_long_key();
   if constexpr (requires { body->limit(); }) request->limit = body->limit();
   if constexpr (requires { body->after(); }) {
     if (body->has_after()) request->after = std::move(*body->mutable_after());
@@ -241,6 +256,7 @@ void to_pb(std::string_view key, ClientReply reply, pb::Response* message) {
         to_pb(bucket, message->mutable_buckets()->add_buckets());
       message->mutable_buckets()->set_member_count(reply.member_count);
       message->mutable_buckets()->set_disk_full(reply.is_disk_full);
+      message->mutable_buckets()->set_has_users(reply.has_users);
       message->mutable_buckets()->set_site_delay_ms(reply.site_delay_ms);
       message->mutable_buckets()->set_site(std::move(reply.value));
       message->mutable_buckets()->set_lost_members(reply.lost_members);

@@ -31,5 +31,7 @@ void to_pb(std::string_view key, ClientReply reply, pb::Response* message);
 // for inconsistent quorums.
 absl::Status from_pb(const pb::BucketConfig& message, BucketConfig* config);
 void to_pb(const BucketConfig& config, pb::BucketConfig* message);
+// A quorum that the message does not state is 0.
+BucketQuorums quorums_of(const pb::BucketConfig& message);
 
 }  // namespace vordb

@@ -98,13 +98,17 @@ std::optional<ClientError> decode_error(const Reply& from) {
 template <typename Request>
 void encode_quorums(const OwnerQuorums& from, Request* to) {
   if (from.read == 0) return;
-  to->mutable_quorums()->set_read(from.read);
-  to->mutable_quorums()->set_write(from.write);
+  to->mutable_quorums()->set_read(from.read.count);
+  to->mutable_quorums()->set_write(from.write.count);
+  to->mutable_quorums()->set_read_share(uint32_t(from.read.share));
+  to->mutable_quorums()->set_write_share(uint32_t(from.write.share));
   to->mutable_quorums()->set_wants_all(from.wants_all);
 }
 
 OwnerQuorums decode_quorums(const pb::OwnerQuorums& from) {
-  return {uint8_t(from.read()), uint8_t(from.write()), from.wants_all()};
+  return {{uint8_t(from.read()), Share(from.read_share())},
+          {uint8_t(from.write()), Share(from.write_share())},
+          from.wants_all()};
 }
 
 absl::Status decode_entries(const pb::ReadReply& from, std::shared_ptr<const KeyState>* to) {

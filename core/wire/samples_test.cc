@@ -204,6 +204,7 @@ Configuration sample_configuration() {
     members.push_back(member);
   }
   Configuration result = initial_configuration(std::string(16, 'c'), 2, members, BucketConfig{});
+  result.has_unchecked_databases = true;
   BucketConfig config;
   config.name = "sessions";
   config.type = BucketType::kOrswot;
@@ -236,6 +237,16 @@ Configuration with_users() {
        {*parse_grant("admin"), *parse_grant("read,write:cart*"), *parse_grant("buckets:tmp")}});
   result.users.push_back(
       {++result.epoch, "anonymous", {}, {*parse_grant("monitor"), *parse_grant("read:*")}});
+  return result;
+}
+
+// A bucket whose level is being raised, in a cluster whose unopened databases are checked.
+Configuration with_levels() {
+  Configuration result = sample_configuration();
+  result.has_unchecked_databases = false;
+  Bucket& bucket = result.buckets.at(kDefaultLww);
+  bucket.change = {result.epoch, {kMajority, 1}, {kAllOwners, kMajority}};
+  bucket.config.set_quorums(bucket.quorums());
   return result;
 }
 
@@ -445,6 +456,7 @@ static void check_configurations() {
   const std::string key = vnode::configuration_record_key();
   for (const auto& [name, example] : {std::pair{"disk/configuration", sample_configuration()},
                                       std::pair{"disk/configuration.features", with_features()},
+                                      std::pair{"disk/configuration.levels", with_levels()},
                                       std::pair{"disk/configuration.users", with_users()}}) {
     check_record(name, key, record_of(example));
     pb::Configuration record;

@@ -141,7 +141,7 @@ class Cluster {
  public:
   Cluster(uint32_t nodes, uint8_t write_quorum) {
     NodeOptions options;
-    options.default_write_quorum = write_quorum;
+    options.default_quorums = {write_quorum, 1};
     std::vector<std::string> members;
     for (uint32_t i = 1; i <= nodes; ++i) {
       members.push_back("node" + std::to_string(i) + "=127.0.0.1:" + std::to_string(7000 + i));

@@ -334,12 +334,12 @@ class Soak {
 
 absl::Status run_soak(const BenchOptions& options, const BenchReporter& report) {
   const uint64_t key_cache_mb = options.cache_mb / 2;
-  LocalCluster cluster(
-      options.server_path,
-      {"--shards=1", "--replication-n=3", "--default-read-quorum=1", "--default-ttl-seconds=0",
-       "--cf-write-buffer-size-mb=1", fmt::format("--column-families={}", kSoakColumnFamilies),
-       fmt::format("--cache-size-mb={}", key_cache_mb),
-       fmt::format("--block-cache-size-mb={}", options.cache_mb - key_cache_mb)});
+  LocalCluster cluster(options.server_path,
+                       {"--shards=1", "--replication-n=3", "--default-consistency=eventual",
+                        "--default-ttl-seconds=0", "--cf-write-buffer-size-mb=1",
+                        fmt::format("--column-families={}", kSoakColumnFamilies),
+                        fmt::format("--cache-size-mb={}", key_cache_mb),
+                        fmt::format("--block-cache-size-mb={}", options.cache_mb - key_cache_mb)});
   const absl::Status status = cluster.start(kSoakNodes);
   return cluster.keep_on_error(status.ok() ? Soak(options, report, cluster).run() : status);
 }

@@ -10,6 +10,7 @@
 #include <sstream>
 
 #include "core/api/operations.h"
+#include "core/wire/client_convert.h"
 #include "proto/client.pb.h"
 #include "server/cli/cli.h"
 #include "server/cli/cli_json.h"
@@ -20,12 +21,14 @@ namespace vordb::server {
 namespace {
 
 int print_buckets(Cli& cli, const pb::BucketsResponse& response) {
-  TextTable table({"name", "type", ">ttl (s)", ">replicas", ">write quorum", ">read quorum"});
+  TextTable table(
+      {"name", "type", ">ttl (s)", ">replicas", ">write quorum", ">read quorum", "level"});
   for (const pb::BucketConfig& config : response.buckets()) {
     table.add({config.name(), config.type(),
                config.ttl_seconds() == 0 ? "-" : std::to_string(config.ttl_seconds()),
                std::to_string(config.replication_n()), std::to_string(config.write_quorum()),
-               std::to_string(config.read_quorum())});
+               std::to_string(config.read_quorum()),
+               config.consistency().empty() ? "-" : config.consistency()});
   }
   cli.out << table.to_string();
   return kCliOk;
@@ -134,7 +137,7 @@ void warn_of_small_sites(const Cli& cli, const std::string& bucket) {
   request.mutable_get_bucket()->set_name(bucket);
   if (cli_call(quiet, request, &response) != kCliOk || response.buckets().buckets().empty()) return;
   const pb::BucketConfig& config = response.buckets().buckets(0);
-  const int64_t quorum = std::max(config.write_quorum(), config.read_quorum());
+  const int64_t quorum = joint(quorums_of(config).write, quorums_of(config).read).count;
   Json json;
   if (quorum < 2 ||
       cli_http_call(quiet, "GET", "/admin/members", "", cli.timeout_ms, &json) != kCliOk)
@@ -207,7 +210,7 @@ void declare_update(CLI::App& bucket, Cli& cli) {
   command
       ->add_option_function<std::string>(
           "--consistency", [body](const std::string& v) { (*body)["consistency"] = v; },
-          "Set both quorums from a preset: eventual, session, consistent or paranoid")
+          "Set the consistency level: eventual, session, consistent or paranoid")
       ->check(CLI::IsMember(consistency_names()))
       ->excludes(w)
       ->excludes(r);
@@ -254,7 +257,7 @@ void declare_create(CLI::App& bucket, Cli& cli) {
   command
       ->add_option_function<std::string>(
           "--consistency", [config](const std::string& v) { config->set_consistency(v); },
-          "Set both quorums from a preset: eventual, session, consistent or paranoid")
+          "Set the consistency level: eventual, session, consistent or paranoid")
       ->check(CLI::IsMember(consistency_names()))
       ->excludes(w->check(CLI::Range(1, 9)))
       ->excludes(r->check(CLI::Range(1, 9)));

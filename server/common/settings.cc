@@ -108,21 +108,25 @@ const Setting kTable[] = {
      .min = 1,
      .max = 9,
      .description = "Default number of replicas per key (N)."},
+    {.name = "default_consistency",
+     .group = "Bucket defaults",
+     .member = &S::default_consistency,
+     .choices = "eventual|session|consistent|paranoid",
+     .description = "Consistency level of new buckets and Redis databases, and of the default "
+                    "buckets of a new cluster. With `eventual`, every node accepts writes, but "
+                    "reads can be stale and a lost disk loses writes."},
     {.name = "default_write_quorum",
      .group = "Bucket defaults",
      .member = &S::default_write_quorum,
-     .min = 1,
      .max = 9,
-     .description =
-         "Default number of replicas that must persist a write before it is acknowledged (W). The "
-         "Redis databases 0 to 15 start with 1; see `vordb-cli bucket update`."},
+     .description = "Fixed number of replicas that must persist a write (W), instead of that of "
+                    "`default_consistency`. 0: the level applies."},
     {.name = "default_read_quorum",
      .group = "Bucket defaults",
      .member = &S::default_read_quorum,
-     .min = 1,
      .max = 9,
-     .description = "Default number of replicas that must respond to a read (R). The Redis "
-                    "databases 0 to 15 start with 1."},
+     .description = "Fixed number of replicas that must respond to a read (R), instead of that of "
+                    "`default_consistency`. 0: the level applies."},
 
     {.name = "durability",
      .group = "Storage",

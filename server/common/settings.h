@@ -30,8 +30,9 @@ struct Settings {
 
   uint64_t ring_size = 256;
   uint64_t replication_n = 3;
-  uint64_t default_write_quorum = 1;
-  uint64_t default_read_quorum = 1;
+  std::string default_consistency = "consistent";
+  uint64_t default_write_quorum = 0;
+  uint64_t default_read_quorum = 0;
 
   std::string durability = "fsync";
   uint64_t column_families = 16;

@@ -91,8 +91,11 @@ NodeOptions node_options(const Settings& settings) {
   node.column_families = uint16_t(settings.column_families);
   node.shards = uint16_t(settings.shards);
   node.replication_n = uint8_t(settings.replication_n);
-  node.default_write_quorum = uint8_t(settings.default_write_quorum);
-  node.default_read_quorum = uint8_t(settings.default_read_quorum);
+  node.default_quorums = find_consistency(settings.default_consistency)->quorums;
+  if (settings.default_write_quorum != 0)
+    node.default_quorums.write = uint8_t(settings.default_write_quorum);
+  if (settings.default_read_quorum != 0)
+    node.default_quorums.read = uint8_t(settings.default_read_quorum);
   node.default_ttl_seconds = settings.default_ttl_seconds;
   node.write_quorum_timeout_ms = settings.write_quorum_timeout_ms;
   node.read_quorum_timeout_ms = settings.read_quorum_timeout_ms;
@@ -299,6 +302,9 @@ int serve(const Config& config, const std::vector<std::string>& arguments,
   if (config.fresh_start && !clear_data_dir(settings, *dir, *log)) return 1;
   io::RuntimeOptions options = runtime_options(settings, dir->store_path(), *descriptors);
   options.host = (*addresses)->front().to_string();
+  // Members connect at each heartbeat. An attempt on a host that was down must first time out.
+  options.node.first_start_wait_ms =
+      options.node.heartbeat_us() * 5 / 4000 + (is_loopback ? 0 : 3000);
   options.accept_log_loss = config.accept_log_loss;
   options.missing_protections = exposure.missing_protections;
   io::Runtime runtime(std::move(options), log);

@@ -44,6 +44,9 @@ NodeProcess& Cluster::add_node() {
   const size_t number = nodes_.size() + 1;
   std::vector<std::string> flags = {"--node_id", fmt::format("node{}", number),
                                     "--sync_interval_ms", "200"};
+  // These tests choose higher quorums by bucket. server/system_tests has those of the default
+  // level.
+  flags.insert(flags.end(), {"--default_consistency", "eventual"});
   if (!std::ranges::contains(flags_, "--durability"))
     flags.insert(flags.end(), {"--durability", "buffered"});
   flags.insert(flags.end(), flags_.begin(), flags_.end());

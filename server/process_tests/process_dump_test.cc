@@ -104,7 +104,7 @@ void wait_for_writes(NodeProcess& node) {
 
 TEST_CASE("dump: all types, expiration times and settings survive a move to a smaller cluster") {
   Fixture source(3);
-  succeed(source.node(), "bucket create sessions --ttl 3600 --consistency consistent");
+  succeed(source.node(), "bucket create sessions --ttl 3600 --w 2 --r 2");
   succeed(source.node(), "bucket create carts --type orswot --ttl 3600");
   succeed(source.node(), "bucket create empty --type pn_counter --n 2");
   const uint64_t soon = io::SystemClock().wall_ms() + 1'000'000;

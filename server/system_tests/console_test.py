@@ -9,7 +9,7 @@ from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 
-from harness import BIN_DIR, OUT_DIR, Node, SystemTest, free_port, run, wait_until
+from harness import BIN_DIR, EVENTUAL, OUT_DIR, Node, SystemTest, free_port, run, wait_until
 
 MARKUP = "<img src=x onerror=\"document.title='attacked'\"><script>document.title='attacked'</script>"
 
@@ -78,7 +78,7 @@ class ConsoleTest(SystemTest):
         self.assertEqual(self.texts("#problems li"), [])
 
     def test_node_failures_and_handoff(self):
-        nodes = self.start_cluster(3)
+        nodes = self.start_cluster(3, *EVENTUAL)
         nodes[0].cli("bucket", "create", "carts", "--consistency", "consistent")
         nodes[0].start_load(rate=200)
         self.open_console(nodes[0])

@@ -28,6 +28,8 @@ IS_SANITIZED = bool(os.environ.get("SANITIZE"))
 # ThreadSanitizer slows a node so much that the largest requests reach its fixed time limits.
 IS_SLOW_BUILD = "thread" in os.environ.get("SANITIZE", "")
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("VORDB_")}
+# The flags for a test of a cluster in which every node accepts writes.
+EVENTUAL = ("--default-consistency", "eventual")
 
 # The range and the locks are those of server/bench/free_port.h.
 _ports = iter(random.sample(range(10_000, 24_000), 1000))

@@ -8,7 +8,7 @@ from urllib.parse import urlencode
 
 import yaml
 
-from harness import BIN_DIR, SOURCE_DIR, Node, SystemTest, free_port, request, run, wait_until
+from harness import BIN_DIR, EVENTUAL, SOURCE_DIR, Node, SystemTest, free_port, request, run, wait_until
 
 PROMETHEUS_DIR = SOURCE_DIR / "deploy/prometheus"
 RULES = yaml.safe_load((PROMETHEUS_DIR / "alerts.yml").read_text())["groups"][0]["rules"]
@@ -96,7 +96,7 @@ class PrometheusTest(SystemTest):
         run(BIN_DIR / "vordb-cli", "cert", "create", "tls", "127.0.0.1", cwd=self.directory)
         run(BIN_DIR / "vordb-cli", "secret", "admin.secret", cwd=self.directory)
         nodes = [Node(self, f"node{number}", "--tls-cert-file", "tls/node.crt", "--tls-key-file",
-                      "tls/node.key", "--admin-secret-file", "admin.secret", "--accept-plaintext")
+                      "tls/node.key", "--admin-secret-file", "admin.secret", "--accept-plaintext", *EVENTUAL)
                  for number in (1, 2, 3)]
         faults = self.inject_disk_faults(nodes[1])
         self.start_nodes(nodes)

@@ -9,7 +9,7 @@ import socket
 import time
 import unittest
 
-from harness import BIN_DIR, IS_SLOW_BUILD, is_listening, run, wait_until
+from harness import BIN_DIR, EVENTUAL, IS_SLOW_BUILD, is_listening, run, wait_until
 from redis_harness import RedisTest, Workers, encode
 
 
@@ -209,7 +209,7 @@ class OperationsTest(RedisTest):
         self.stop(self.nodes[1])
 
     def test_a_stopping_node_waits_until_a_replacement_has_copied_its_data(self):
-        client = self.start(2, "--shutdown-delay-ms", 0, "--handoff-mb-per-s", 1)[0]
+        client = self.start(2, *EVENTUAL, "--shutdown-delay-ms", 0, "--handoff-mb-per-s", 1)[0]
         self.send(client, [["SET", number, os.urandom(20_000)] for number in range(300)])
         self.nodes[0].cli("check", "--wait")
         self.stop(self.nodes[1])
@@ -293,7 +293,7 @@ class OperationsTest(RedisTest):
         self.nodes[0].cli("check", "--wait")
 
     def test_a_scrub_repairs_stale_and_missing_records_under_load(self):
-        self.start(3, "--shutdown-delay-ms", 0)
+        self.start(3, *EVENTUAL, "--shutdown-delay-ms", 0)
         first, second, third = self.nodes
 
         def put(key, value):
@@ -384,7 +384,7 @@ class OperationsTest(RedisTest):
         self.assertEqual(json.loads((self.directory / "scrub.log").read_text())["error"], "NO_ANSWER")
 
     def test_a_scrub_repairs_redis_keys(self):
-        client = self.start(3, "--shutdown-delay-ms", 0)[0]
+        client = self.start(3, *EVENTUAL, "--shutdown-delay-ms", 0)[0]
         self.send(client, [["HSET", "WHOLE", "a", 1, "b", 2], ["SADD", "LARGE", *range(2500)], ["INCRBY", "COUNT", 7],
                            ["SADD", "TIMED", "m"], ["EXPIRE", "TIMED", 5000]])
         self.nodes[0].cli("check", "--wait")

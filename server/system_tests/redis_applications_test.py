@@ -20,7 +20,7 @@ import django.conf
 import limits
 import redis
 
-from harness import BIN_DIR, ENVIRONMENT, SOURCE_DIR, free_port, run, wait_until
+from harness import BIN_DIR, EVENTUAL, ENVIRONMENT, SOURCE_DIR, free_port, run, wait_until
 from redis_cluster_test import RETRY
 from redis_harness import RedisTest, Workers
 
@@ -126,10 +126,10 @@ class ApplicationTest(ProxyTest):
 
     def test_two_nodes_serve_when_either_is_lost(self):
         for lost in 0, 1:
-            self.nodes = self.start_cluster(2)
+            self.nodes = self.start_cluster(2, *EVENTUAL)
             client = redis.Redis(port=self.start_haproxy(), **RETRY)
             self.addCleanup(client.connection_pool.disconnect)
-            client.ping()
+            client.set("opens-the-database", 1)
             self.nodes[lost].kill()
             time.sleep(0.1)
             self.assertEqual([client.incr(key) for key in range(100)], [1] * 100)

@@ -12,7 +12,7 @@ import redis
 from redis.backoff import ConstantBackoff
 from redis.retry import Retry
 
-from harness import IS_SANITIZED, IS_SLOW_BUILD, wait_until
+from harness import EVENTUAL, IS_SANITIZED, IS_SLOW_BUILD, wait_until
 from redis_harness import RedisTest, Workers, encode, plain
 
 RETRY = dict(retry=Retry(ConstantBackoff(0.02), 500), retry_on_error=[redis.ConnectionError])
@@ -33,7 +33,7 @@ def failover_pool(ports):
 
 class ClusterTest(RedisTest):
     def start(self, size=3, *flags):
-        self.nodes = self.start_cluster(size, *flags)
+        self.nodes = self.start_cluster(size, *EVENTUAL, *flags)
         return [self.connect(node.redis_port) for node in self.nodes]
 
     def test_pipelined_writes_to_one_key_share_commits(self):
@@ -142,7 +142,7 @@ class ClusterTest(RedisTest):
                                                                   str(client.call(command, 0))))
         self.assertIn("64 of 64 partitions have no usable home", self.nodes[0].cli("check", status=None))
 
-    def test_one_of_two_nodes_serves_a_database_that_was_never_used(self):
+    def test_of_two_nodes_only_the_voter_opens_a_database_alone(self):
         client = self.start(2)[0]
         self.nodes[1].kill()
         wait_until("a write succeeds", lambda: client.call("SET", "k", 1) == b"OK")
@@ -150,6 +150,9 @@ class ClusterTest(RedisTest):
         self.start_nodes([self.nodes[1]])
         other = self.connect(self.nodes[1].redis_port)
         wait_until("the other node has the data", lambda: other.call("MGET", *range(20)) == [b"1"] * 20)
+        self.nodes[0].kill()
+        other.call("SELECT", 1)
+        self.assertRegex(other.call("SET", "k", 1), "^CLUSTERDOWN ")
 
     def test_blocked_clients(self):
         clients = self.start()
@@ -301,7 +304,7 @@ class ClusterTest(RedisTest):
         self.assertEqual([a.call("PUBSUB", *words) for words in (["NUMSUB", "news", "x"], ["CHANNELS"], ["NUMPAT"])],
                          [[b"news", 2, b"x", 0], [b"news"], 1])
         messages = [b"%d" % i + b"." * (100_000 if i % 20 == 0 else 0) for i in range(2000)]
-        self.assertEqual(a.pipeline([["PUBLISH", "news", each] for each in messages]), [(":", 1)] * 2000)
+        self.assertEqual(a.pipeline([["PUBLISH", "news", each] for each in messages]), [(":", 3)] * 2000)
         for client, head in (local, [b"message"]), (b, [b"message"]), (c, [b"pmessage", b"n*"]):
             self.assertEqual([plain(client.read()) for _ in messages], [[*head, b"news", each] for each in messages])
         self.assertEqual([c.call("GET", "k"), b.call("UNSUBSCRIBE"), b.call("GET", "k")],
@@ -360,7 +363,7 @@ class ClusterTest(RedisTest):
         secret = self.directory / "backup.secret"
         secret.write_text(node.cli(*admin, "user", "create", "backup", "--grant", "monitor", "--grant", "read:redis*").split()[0])
         secret.chmod(0o600)
-        self.assertIn("from 1 buckets", node.cli("--user", "backup", "--secret-file", secret, "dump", "-o", self.directory / "dump"))
+        self.assertIn("from 1 buckets", node.cli("--user", "backup", "--secret-file", secret, "dump", "-o", self.directory / "dump", status=7))
         node.cli(*admin, "user", "revoke", "f", "read:redis-pubsub")
         publisher = self.connect(node.redis_port)
         publisher.call("AUTH", "admin", (self.directory / "admin.secret").read_text().strip())

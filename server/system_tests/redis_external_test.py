@@ -34,6 +34,15 @@ SETUP_TESTS = "ZUNIONSTORE basics|ZRANGESTORE basic"
 EXCLUDED_TAGS = ["needs:repl", "needs:debug", "needs:save", "needs:reset", "needs:config-maxmemory",
                  "needs:config-resetstat", "needs:pfdebug"]
 MINIMUM_PASSED = 380
+IGNORE_ENCODING_PARAMETERS = """
+rename ::redis::__dispatch__ ::redis::dispatch_to_server
+proc ::redis::__dispatch__ {id method args} {
+    if {[regexp -nocase {^config [gs]et \\S*(-max-|-compress-depth)} "$method $args"]} {
+        return [expr {[llength $args] == 2 ? [list [lindex $args 1] 128] : "OK"}]
+    }
+    ::redis::dispatch_to_server $id $method {*}$args
+}
+"""
 
 
 class ExternalTest(RedisTest):
@@ -45,6 +54,9 @@ class ExternalTest(RedisTest):
         # The unit runs its tests first as functions, which VorDB does not have, and then as scripts.
         scripting = self.directory / "redis-7.0.15/tests/unit/scripting.tcl"
         scripting.write_text(scripting.read_text().replace("foreach is_eval {0 1}", "foreach is_eval {1}"))
+        # The suite tunes Redis' encodings with CONFIG SET, which VorDB rejects.
+        with open(self.directory / "redis-7.0.15/tests/support/redis.tcl", "a") as client:
+            client.write(IGNORE_ENCODING_PARAMETERS)
         (node,) = self.start_cluster(1, "--durability", "buffered")
         OUT_DIR.mkdir(parents=True, exist_ok=True)
         skipped = self.directory / "skipped.txt"

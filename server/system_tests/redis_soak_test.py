@@ -11,7 +11,7 @@ import threading
 import time
 import unittest
 
-from harness import wait_until
+from harness import EVENTUAL, wait_until
 from redis_harness import Client, RedisTest, plain
 
 SECONDS = int(os.environ.get("REDIS_SOAK_SECONDS", 600))
@@ -126,7 +126,7 @@ def resident_mb(node):
 
 class SoakTest(RedisTest):
     def test_replies_are_correct_during_and_after_a_long_outage(self):
-        nodes = self.start_cluster(3, "--cache-size-mb", 8, "--block-cache-size-mb", 8)
+        nodes = self.start_cluster(3, *EVENTUAL, "--cache-size-mb", 8, "--block-cache-size-mb", 8)
         nodes[0].cli("bucket", "create", "redis-0", "--type", "redis", "--consistency", "consistent")
         for node in nodes:
             wait_until("the node has the bucket", lambda: "redis-0" in node.cli("bucket", "list"))

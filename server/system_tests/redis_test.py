@@ -14,7 +14,7 @@ from pathlib import Path
 
 import redis
 
-from harness import BIN_DIR, ENVIRONMENT, end_process, free_port, is_listening, run, wait_until
+from harness import BIN_DIR, EVENTUAL, ENVIRONMENT, end_process, free_port, is_listening, run, wait_until
 from redis_harness import RedisTest, contents
 
 DJANGO_PROGRAM = """
@@ -396,7 +396,7 @@ class TransferTest(RedisTest):
     def test_import_replaces_a_database_only_while_every_member_is_running(self):
         port = self.start_redis()
         self.connect(port).call("SADD", "s", "new")
-        *others, last = nodes = self.start_cluster(3)
+        *others, last = nodes = self.start_cluster(3, *EVENTUAL)
         client = self.connect(last.redis_port)
         self.assertEqual(client.call("DEL", "creates-the-database"), 0)
         last.cli("check", "--wait")

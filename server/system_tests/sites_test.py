@@ -6,7 +6,7 @@ import sys
 import time
 import unittest
 
-from harness import BIN_DIR, SOURCE_DIR, SystemTest, wait_until
+from harness import BIN_DIR, EVENTUAL, SOURCE_DIR, SystemTest, wait_until
 from redis_harness import Workers
 
 sys.path.append(str(SOURCE_DIR / "scripts"))
@@ -21,7 +21,7 @@ class SitesTest(SystemTest):
         self.wan = Wan(lambda *_: ROUND_TRIP_MS)
 
     def make_site(self, site, size):
-        nodes = [self.make_node(f"{site}{number + 1}", "--site", site, "--advertise", PROXY_HOST)
+        nodes = [self.make_node(f"{site}{number + 1}", "--site", site, "--advertise", PROXY_HOST, *EVENTUAL)
                  for number in range(size)]
         for node in nodes:
             node.site, port = site, int(node.cluster_address.split(":")[1])

@@ -29,6 +29,12 @@ REDIS_KEYS = {
     b"list": (b"list", [b"a", b"b", b"c"], -1),
     b"zset": (b"zset", [b"a", b"1.5", LONG_MEMBER, b"2"], -1),
 }
+# Version 0.1.0 has no lists or sorted sets. It has no limit on the key of a collection, and indexes long members by name.
+LONG_KEY, LONG_NAMES = "k" * 2000, [f"{number:040}" for number in range(700)]
+REDIS_KEYS_010 = {key: value for key, value in REDIS_KEYS.items() if value[0] not in (b"list", b"zset")} | {
+    f"s{LONG_KEY}".encode(): (b"set", {name.encode() for name in LONG_NAMES[1:]}, -1),
+    f"h{LONG_KEY}".encode(): (b"hash", {b"f": b"v"}, -1),
+}
 
 
 class ReleasedDataTest(RedisTest):
@@ -49,6 +55,7 @@ class ReleasedDataTest(RedisTest):
         return client
 
     def save(self, target):
+        self.version = target.name
         self.start_pair()
         self.cli("user", "create", "shop", "--grant", "read,write:*", "--new-secret-file", self.directory / "secret")
         self.cli("bucket", "create", "carts", "--type", "orswot", "--ttl", 3_000_000_000)
@@ -58,6 +65,9 @@ class ReleasedDataTest(RedisTest):
         self.log_in(1).pipeline([["SET", "string", "v" * 5000, "PXAT", EXPIRY_MS], ["SET", "counter", 10], ["SET", "gone", 1],
                                  ["SADD", "set", "a", "b"], ["HSET", "hash", "f", "v"], ["RPUSH", "list", "a", "c", "d"],
                                  ["ZADD", "zset", 1, "a", 2, LONG_MEMBER]])
+        if self.version == "0.1.0":
+            self.log_in(1).pipeline([["SADD", f"s{LONG_KEY}", *LONG_NAMES[:600]], ["HSET", f"h{LONG_KEY}", "f", "v"]])
+            self.cli("add", LONG_KEY, "element")
         self.cli("compact")
         self.cli("check", "--wait", node=1)
         self.nodes[1].process.terminate()
@@ -67,6 +77,9 @@ class ReleasedDataTest(RedisTest):
         self.log_in(0).pipeline([["INCRBY", "counter", 2], ["DEL", "gone"], ["SREM", "set", "b"], ["SADD", "set", "c"],
                                  ["HINCRBY", "hash", "n", 7], ["PEXPIREAT", "hash", EXPIRY_MS], ["RPOP", "list"],
                                  ["LINSERT", "list", "AFTER", "a", "b"], ["ZINCRBY", "zset", 0.5, "a"]])
+        if self.version == "0.1.0":
+            self.log_in(0).pipeline([["SREM", f"s{LONG_KEY}", LONG_NAMES[0]], ["SADD", f"s{LONG_KEY}", *LONG_NAMES[600:]]])
+            time.sleep(15)  # the journal becomes the dot log
         self.nodes[0].kill()
         target.mkdir(parents=True)
         with tarfile.open(target / "data.tar.xz", "w:xz") as archive:
@@ -81,7 +94,8 @@ class ReleasedDataTest(RedisTest):
     def check_replica(self, node):
         client = self.log_in(node)
         client.call("READONLY")
-        self.assertTrue((found := contents(client)) == REDIS_KEYS, str(found)[:6000])
+        expected = REDIS_KEYS_010 if self.version == "0.1.0" else REDIS_KEYS
+        self.assertTrue((found := contents(client)) == expected, str(found)[:6000])
         self.assertEqual([self.cli(*command, node=node).split() for command in
                           (["get", "register"], ["members", "--bucket", "carts", "cart"], ["value", "visits"])],
                          [["value"], ["tea"], ["3"]])
@@ -100,7 +114,20 @@ class ReleasedDataTest(RedisTest):
                 self.check_replica(node)
         self.assertEqual(self.log_in(1).call("INCR", "counter"), 13)
         self.assertEqual(self.log_in(0).call("DECR", "counter"), 12)
-        self.cli("scrub", "start")
+        self.assertNotIn("repaired", self.cli("scrub", "start"))
+
+    def check_upgraded(self):
+        self.check_contents()
+        self.log_in(0).pipeline([["SELECT", 1], ["SET", "new", 1]])
+        levels = {bucket["name"]: bucket.get("consistency") for bucket in self.list_buckets()}
+        self.assertEqual([levels[name] for name in ("carts", "redis-0", "redis-1")], ["eventual", "eventual", "consistent"])
+        if self.version == "0.1.0":
+            self.assertEqual(self.cli("members", LONG_KEY).split(), ["element"])
+            self.cli("delete", "--bucket", "__default_set__", LONG_KEY)
+            self.assertEqual(self.log_in(0).call("DEL", f"s{LONG_KEY}", f"h{LONG_KEY}"), 2)
+
+    def list_buckets(self):
+        return self.nodes[0].request("GET", "/buckets", login=f"admin:{SECRET}").json()
 
     def extract_each(self, name):
         archives = sorted(RELEASED.glob(f"*/{name}"))
@@ -109,6 +136,7 @@ class ReleasedDataTest(RedisTest):
             with tarfile.open(path) as archive:
                 archive.extraction_filter = lambda member, _: member  # trusted
                 archive.extractall(self.directory)
+            self.version = path.parent.name
             yield
             self.doCleanups()
             self.setUp()
@@ -116,13 +144,13 @@ class ReleasedDataTest(RedisTest):
     def test_data_directories(self):
         for _ in self.extract_each("data.tar.xz"):
             self.start_pair()
-            self.check_contents()
+            self.check_upgraded()
 
     def test_dumps(self):
         for _ in self.extract_each("dump.tar.xz"):
             self.start_pair()
             self.cli("load", "--users", "--yes", self.directory / "backup.dump")
-            self.check_contents()
+            self.check_upgraded()
 
 
 @unittest.skipUnless("OLD_BIN_DIR" in os.environ, "needs OLD_BIN_DIR")

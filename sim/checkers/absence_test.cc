@@ -34,8 +34,8 @@ ClientRequest deletion_in(const char* bucket) {
 // Three nodes, whose clients use overlapping read and write quorums.
 struct StrictCluster {
   explicit StrictCluster(uint8_t default_read_quorum = 2) {
-    harness.options.default_write_quorum = 2;
-    harness.options.default_read_quorum = default_read_quorum;
+    harness.options.default_quorums.write = 2;
+    harness.options.default_quorums.read = default_read_quorum;
     for (int i = 0; i < 3; ++i) harness.add_node();
     harness.run_for(20'000);
   }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "sim/checkers/expected_quorums.h"
+
 namespace vordb::sim {
 
 bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
@@ -14,8 +16,10 @@ bool ErrorOracle::has_cause(const Call& call, const ClientError& error,
   const bool ahead = !alone && causes.clock_step && call.is_mutation();
   // The bucket was deleted after the request had been passed to an owner.
   const bool raced_with_drop = plan.recreate_during_run && error.outcome == Outcome::kUnknown;
-  const uint32_t w = std::max<uint32_t>(call.w, plan.config.write_quorum);
-  const uint32_t r = std::max<uint32_t>(call.r, plan.config.read_quorum);
+  const ExpectedQuorums quorums =
+      expected_quorums(plan.config, std::min(context_.shape.nodes, causes.site_size));
+  const uint32_t w = std::max(call.w, uint32_t(quorums.write));
+  const uint32_t r = std::max(call.r, uint32_t(quorums.read));
   // With overlapping quorums, a read may write back, and a write may read first.
   const bool needs_both =
       plan.config.write_quorum + plan.config.read_quorum > plan.config.replication_n;

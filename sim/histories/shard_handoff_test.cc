@@ -280,7 +280,7 @@ TEST_CASE("corruption: if writes need all owners, only an operator can discard u
   for (const bool alone : {false, true}) {
     CAPTURE(alone);
     ClusterHarness harness;
-    harness.options.default_write_quorum = 3;
+    harness.options.default_quorums.write = 3;
     for (int i = 0; i < 3; ++i) harness.add_node();
     harness.run_for(20'000);
     if (alone) harness.drop_data_from(0);

@@ -87,14 +87,29 @@ class ScenarioDrawer {
   }
 
   // W and R are rarely above the number of nodes, where no request could succeed.
-  void draw_quorums(Json& object, const char* write_name, const char* read_name) {
+  // `prefix` is that of the settings' names.
+  void draw_quorums(Json& object, const std::string& prefix) {
     const uint64_t n = pick({1, 2, 3, 3, 3, 3, 4, 5});
     const uint64_t available = std::min(n, min_serving_);
     uint64_t w = between(1, available), r = between(1, available);
-    if (chance(30)) w = r = 1;
-    if (chance(45)) w = r = std::min(n / 2 + 1, available);
-    if (chance(3)) w = n;
-    object.update({{"replication_n", n}, {write_name, w}, {read_name, r}});
+    // Unlike a number, a level may exceed the members of a cluster that has shrunk.
+    const bool prefers_level = (w + r) % 2 == 0;
+    const char* level = w == 2 && r == 1 ? "session" : nullptr;
+    if (chance(30)) {
+      w = r = 1;
+      level = nullptr;
+    }
+    if (chance(45)) {
+      w = r = std::min(n / 2 + 1, available);
+      level = prefers_level ? "consistent" : nullptr;
+    }
+    if (chance(3)) {
+      w = n;
+      level = prefers_level ? "paranoid" : nullptr;
+    }
+    object["replication_n"] = n;
+    if (level) object[prefix + "consistency"] = level;
+    if (!level) object.update({{prefix + "write_quorum", w}, {prefix + "read_quorum", r}});
   }
 
   void draw_node() {
@@ -103,7 +118,7 @@ class ScenarioDrawer {
             {"ring_size", pick({1, 2, 3, 4, 4, 8, 8, 16})},
             {"column_families", pick({1, 2, 4})}};
     if (count_ <= 3 && chance(1)) node["ring_size"] = 256;
-    draw_quorums(node, "default_write_quorum", "default_read_quorum");
+    draw_quorums(node, "default_");
     maybe_set(60, node, "cache_bytes", {0, 2'048, 65'536});
     maybe_set(80, node, "sync_interval_ms", {100, 200, 200, 500});
     maybe_set(80, node, "ring_gossip_interval_ms", {500, 500, 1'000, 2'500});
@@ -188,7 +203,7 @@ class ScenarioDrawer {
     if (is_default) {
       bucket.update({{"name", row_of(type).default_bucket}, {"default", true}});
     } else {
-      draw_quorums(bucket, "write_quorum", "read_quorum");
+      draw_quorums(bucket, "");
     }
     if (type == BucketType::kLww) bucket["max_value_bytes"] = pick({0, 20, 20, 1'000});
     if (type == BucketType::kOrswot) bucket["elements"] = pick({1, 5, 5, 40});
@@ -201,8 +216,9 @@ class ScenarioDrawer {
   // In other buckets, a damaged record excuses its key.
   void add_majority_bucket() {
     const bool is_set = chance(50);
-    add_bucket(is_set ? BucketType::kOrswot : BucketType::kLww, false)
-        .update({{"replication_n", 3}, {"write_quorum", 2}, {"read_quorum", 2}});
+    Json& bucket = add_bucket(is_set ? BucketType::kOrswot : BucketType::kLww, false);
+    bucket.erase("consistency");
+    bucket.update({{"replication_n", 3}, {"write_quorum", 2}, {"read_quorum", 2}});
     json_["operations"].update(
         {{is_set ? "set_add" : "put", 30}, {is_set ? "set_members" : "get", 100}});
   }

@@ -67,9 +67,9 @@ absl::Status check_sites(const Scenario& scenario) {
 }
 
 absl::Status check_node(const NodeOptions& node) {
-  if (node.default_write_quorum > node.replication_n)
+  if (node.default_quorums.write.count > node.replication_n)
     return setting_error("/node/default_write_quorum", "must be at most replication_n");
-  if (node.default_read_quorum > node.replication_n)
+  if (node.default_quorums.read.count > node.replication_n)
     return setting_error("/node/default_read_quorum", "must be at most replication_n");
   return absl::OkStatus();
 }
@@ -101,8 +101,7 @@ absl::Status check_bucket(const Scenario& scenario, size_t index) {
                         "must be false for default buckets and buckets with a TTL");
   if (std::max(config.write_quorum, config.read_quorum) > config.replication_n)
     return bucket_error("write_quorum",
-                        "write_quorum and read_quorum, also those of a consistency level, must be "
-                        "at most replication_n");
+                        "write_quorum and read_quorum must be at most replication_n");
   if (const absl::Status valid = check_bucket_config(config); !valid.ok())
     return bucket_error("name", std::string(valid.message()));
   for (size_t other = 0; other < index; ++other) {
@@ -110,7 +109,7 @@ absl::Status check_bucket(const Scenario& scenario, size_t index) {
       return bucket_error("name", "duplicates the name of an earlier bucket");
   }
   // The final audit would wait indefinitely for an unreachable read quorum.
-  if (config.read_quorum > scenario.nodes.min_serving)
+  if (config.quorums().read.count > scenario.nodes.min_serving)
     return setting_error(
         plan.is_default ? "/node/default_read_quorum"
                         : absl::StrCat("/buckets/", index, "/read_quorum"),

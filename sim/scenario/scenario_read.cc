@@ -49,18 +49,29 @@ const Json& child_of(const Json& object, const char* name) {
   return found == object.end() ? kEmpty : *found;
 }
 
-void read_bucket(const Json& json, const NodeOptions& node, WorkloadBucket& plan) {
+void read_quorums(const Json& json, const std::string& prefix, BucketQuorums& quorums) {
+  for (const auto& [name, quorum] :
+       {std::pair("write_quorum", &quorums.write), std::pair("read_quorum", &quorums.read)}) {
+    uint8_t count = 0;
+    read_number(json, (prefix + name).c_str(), count);
+    if (count != 0) *quorum = count;
+  }
+}
+
+BucketQuorums read_level(const Json& json, const char* name, BucketQuorums omitted) {
+  const Consistency* named = find_consistency(string_member(json, name));
+  return named ? named->quorums : omitted;
+}
+
+void read_bucket(const Json& json, const NodeOptions& node, BucketQuorums quorums,
+                 WorkloadBucket& plan) {
   plan.config.name = string_member(json, "name");
   if (const BucketTypeRow* row = find_bucket_type(string_member(json, "type")))
     plan.config.type = row->type;
   read_number(json, "ttl_seconds", plan.config.ttl_seconds);
   read_number(json, "replication_n", plan.config.replication_n);
-  read_number(json, "write_quorum", plan.config.write_quorum);
-  read_number(json, "read_quorum", plan.config.read_quorum);
-  if (const Consistency* named = find_consistency(string_member(json, "consistency"))) {
-    plan.config.write_quorum = named->write_quorum;
-    plan.config.read_quorum = named->read_quorum;
-  }
+  read_quorums(json, "", quorums);
+  plan.config.set_quorums(read_level(json, "consistency", quorums));
   read_number(json, "keys", plan.keys);
   read_number(json, "elements", plan.elements);
   read_number(json, "max_value_bytes", plan.max_value_bytes);
@@ -71,8 +82,7 @@ void read_bucket(const Json& json, const NodeOptions& node, WorkloadBucket& plan
   read_value(json, "change_quorums", plan.change_quorums);
   if (!plan.is_default) return;
   plan.config.replication_n = node.replication_n;
-  plan.config.write_quorum = node.default_write_quorum;
-  plan.config.read_quorum = node.default_read_quorum;
+  plan.config.set_quorums(node.default_quorums);
 }
 
 void read_clients(const Json& json, WorkloadPlan& workload) {
@@ -150,8 +160,8 @@ void read_node(const Json& json, NodeOptions& node, Scenario::Durability& durabi
   read_number(json, "max_clock_drift_ms", node.max_clock_drift_ms);
   read_number(json, "handoff_bytes_per_s", node.handoff_bytes_per_s);
   read_number(json, "replication_n", node.replication_n);
-  read_number(json, "default_write_quorum", node.default_write_quorum);
-  read_number(json, "default_read_quorum", node.default_read_quorum);
+  node.default_quorums = read_level(json, "default_consistency", node.default_quorums);
+  read_quorums(json, "default_", node.default_quorums);
   const std::string named = string_member(json, "durability");
   if (named == "buffered") durability = Scenario::Durability::kBuffered;
   if (named == "either") durability = Scenario::Durability::kEither;
@@ -341,8 +351,10 @@ Scenario read_scenario(const Json& json) {
   workload.response_deadline_ms =
       std::max(workload.response_deadline_ms, 5'000 + scenario.node.write_quorum_timeout_ms +
                                                   scenario.node.read_quorum_timeout_ms);
+  const BucketQuorums level =
+      read_level(child_of(json, "node"), "default_consistency", kDefaultConsistency.quorums);
   for (const Json& bucket : child_of(json, "buckets"))
-    read_bucket(bucket, scenario.node, workload.buckets.emplace_back());
+    read_bucket(bucket, scenario.node, level, workload.buckets.emplace_back());
   read_clients(child_of(json, "clients"), workload);
   for (const OperationRow& row : kNativeOperations)
     read_number(child_of(json, "operations"), row.name, workload.weights[size_t(row.operation)]);

@@ -129,7 +129,7 @@ TEST_CASE("schema: each setting is read into its own field, up to its maximum") 
       if (!after.ok() || same_fields(*after, *before)) continue;
       read = true;
       // Shorthand for the two quorum settings.
-      if (setting.pointer == "/buckets/0/consistency") continue;
+      if (setting.pointer.ends_with("consistency")) continue;
       for (const auto& other : changed) {
         if (other.first == setting.pointer) continue;
         CHECK_MESSAGE(!same_fields(other.second, *after),

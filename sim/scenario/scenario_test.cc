@@ -126,7 +126,7 @@ TEST_CASE("scenarios: an error identifies the offending setting") {
       {R"({"name": "x", "buckets": [{"name": "b"}],
           "node": {"replication_n": 2, "default_read_quorum": 3}})",
        "/node/default_read_quorum: must be at most replication_n"},
-      {R"({"name": "x", "buckets": [{"name": "b", "consistency": "paranoid"}]})",
+      {R"({"name": "x", "buckets": [{"name": "b", "read_quorum": 3}]})",
        "/buckets/0/read_quorum: must be at most the minimum number of serving nodes per site, "
        "which is 1"},
       {R"({"name": "x", "buckets": [{"name": "b", "keys": 100000}], "nodes": {"count": 11}})",
@@ -159,7 +159,7 @@ TEST_CASE("scenarios: default buckets use the quorums of the node settings") {
   CHECK(scenario->workload.buckets[0].config.write_quorum == 2);
   CHECK(scenario->workload.buckets[0].config.read_quorum == 3);
   CHECK(scenario->workload.buckets[1].config.write_quorum == 3);
-  CHECK(scenario->workload.buckets[1].config.read_quorum == 1);
+  CHECK(scenario->workload.buckets[1].config.quorums().read == kMajority);
 }
 
 TEST_CASE("scenarios: a value can be overridden by its JSON pointer") {

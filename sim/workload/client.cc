@@ -249,7 +249,7 @@ void SimClient::on_error(const ClientError& error) {
   const bool is_permanent =
       call.is_audit &&
       (error.code == ErrorCode::kCorrupt || (error_causes.corruption && host_.node_count() == 1) ||
-       keyspace_.bucket(call.bucket).config.write_quorum > error_causes.site_size);
+       keyspace_.bucket(call.bucket).config.quorums().write.count > error_causes.site_size);
   const bool final_rejection =
       is_permanent ||
       (rejected && (!call.is_mutation() || call.attempts <= 1) && mode_ != Mode::kScript);

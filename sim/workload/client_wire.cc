@@ -17,6 +17,8 @@ void describe_bucket(const WorkloadKeyspace& keyspace, const Call& call, pb::Buc
   config.set_replication_n(plan.replication_n);
   config.set_write_quorum(plan.write_quorum);
   config.set_read_quorum(plan.read_quorum);
+  config.set_write_share(uint32_t(plan.write_share));
+  config.set_read_share(uint32_t(plan.read_share));
 }
 
 // Sets each field that the operation's message has from `call`.
@@ -81,6 +83,8 @@ BucketConfig config_of(const pb::BucketConfig& proto) {
   config.replication_n = uint8_t(proto.replication_n());
   config.write_quorum = uint8_t(proto.write_quorum());
   config.read_quorum = uint8_t(proto.read_quorum());
+  config.write_share = Share(proto.write_share());
+  config.read_share = Share(proto.read_share());
   return config;
 }
 

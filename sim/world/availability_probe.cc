@@ -7,6 +7,7 @@
 #include "core/cluster/config/ring.h"
 #include "core/coordinator/load/admission.h"
 #include "core/types/redis/data/key_layout.h"
+#include "sim/checkers/expected_quorums.h"
 #include "sim/checkers/redis_model.h"
 
 namespace vordb::sim {
@@ -44,8 +45,7 @@ void AvailabilityProbe::start(const std::vector<SimNode*>& nodes, uint64_t retry
   for (const auto& [id, bucket] : configuration.buckets) {
     for (const auto& [partition, request] : probe_requests(bucket, configuration.ring_size)) {
       for (const auto& [site, members] : sites) {
-        if (members.size() < std::max(bucket.config.write_quorum, bucket.config.read_quorum))
-          continue;
+        if (members.size() < expected_quorums(bucket.config, members.size()).highest()) continue;
         const auto tag = uint32_t(writes_.size());
         writes_[tag] = {members[(id + partition) % members.size()], partition, request};
       }

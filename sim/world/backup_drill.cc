@@ -399,7 +399,8 @@ void BackupDrill::begin_audit(bool is_healthy) {
   if (written_.empty()) return;
   if (is_excused_) return findings_.record_excuse(Property::kBackupComplete);
   const bool has_quorum =
-      std::max(scenario_.node.default_read_quorum, scenario_.node.default_write_quorum) <=
+      std::max(scenario_.node.default_quorums.read.count,
+               scenario_.node.default_quorums.write.count) <=
       std::ranges::count(host_.machines_in_service(), site_,
                          [&](uint32_t machine) { return machine % scenario_.workload.sites; });
   tool_.start([this, is_healthy, has_quorum] {

@@ -252,13 +252,16 @@ void Inspection::change_subscriptions(Listener& listener) {
 }
 
 void Inspection::publish(std::vector<Listener>& listeners) {
+  const auto site_of = [](SimNode& member) {
+    return member.shards()[0].configuration()->site_of(member.shards()[0].node());
+  };
   SimNode& node = draw(2) == 0 ? *listeners[0].node : pick_node();
   const std::string channel = kInspectedChannels[draw(std::size(kInspectedChannels))];
   const std::string text =
       absl::StrCat(tool_.steady_ms(), std::string(draw(4) == 0 ? 40'000 : 0, 'm'));
   const std::string tail = in_quotes(channel) + " " + in_quotes(text) + "]";
   std::vector<std::multiset<std::string>> expected(listeners.size());
-  size_t local_receivers = 0;
+  size_t site_receivers = 0;
   for (size_t i = 0; i < listeners.size(); ++i) {
     const std::string head = listeners[i].is_resp3 ? ">[" : "[";
     if (listeners[i].channels.contains(channel)) expected[i].insert(head + R"("message" )" + tail);
@@ -267,13 +270,13 @@ void Inspection::publish(std::vector<Listener>& listeners) {
           std::string_view(channels).contains(" " + channel + " "))
         expected[i].insert(absl::StrCat(head, R"("pmessage" )", in_quotes(pattern), " ", tail));
     }
-    if (listeners[i].node == &node) local_receivers += expected[i].size();
+    if (site_of(*listeners[i].node) == site_of(node)) site_receivers += expected[i].size();
   }
   const Connection publisher = connect(node, Protocol::kRedis);
   publisher->socket->send(to_resp({"PUBLISH", channel, text}));
   const std::string count = receive(*publisher);
-  require(count == absl::StrCat(":", local_receivers),
-          absl::StrCat("counts ", count, " instead of ", local_receivers, " receivers"));
+  require(count == absl::StrCat(":", site_receivers),
+          absl::StrCat("counts ", count, " instead of ", site_receivers, " receivers"));
   for (size_t i = 0; i < listeners.size(); ++i) {
     tool_.select(*listeners[i].node);
     while (!expected[i].empty()) {

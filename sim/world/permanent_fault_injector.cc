@@ -7,6 +7,7 @@
 #include "core/cluster/config/ring.h"
 #include "core/cluster/consensus/paxos.h"
 #include "core/env/knobs.h"
+#include "sim/checkers/expected_quorums.h"
 
 namespace vordb::sim {
 
@@ -205,9 +206,13 @@ bool PermanentFaultInjector::must_succeed(const Call& call, const Configuration&
   const SiteId site = configuration.site_of(nodes_[call.node].number);
   if (call.operation == Operation::kListKeys) {
     for (uint32_t partition = 0; partition < configuration.ring_size; ++partition) {
+      const auto owners = configuration.owners({config.replication_n, uint16_t(partition)}, site);
+      const ExpectedQuorums quorums = expected_quorums(config, owners.size());
+      const bool needs_both =
+          quorums_overlap(config.write_quorum, config.read_quorum, config.replication_n);
       if (!has_healthy_quorum(
-              configuration.owners({config.replication_n, uint16_t(partition)}, site),
-              call.all_replicas ? config.read_quorum : 1, sent_at_us))
+              owners, std::max<size_t>(call.r, needs_both ? quorums.highest() : quorums.read),
+              sent_at_us))
         return false;
     }
   }
@@ -233,8 +238,8 @@ bool PermanentFaultInjector::must_succeed(const Call& call, const Configuration&
       !quorums_overlap(config.write_quorum, config.read_quorum, config.replication_n) &&
       !has_healthy_quorum(owners, owners.size(), sent_at_us))
     return false;
-  const size_t w = std::max<size_t>(call.w, config.write_quorum);
-  const size_t r = std::max<size_t>(call.r, config.read_quorum);
+  const size_t w = std::max<size_t>(call.w, expected_quorums(config, owners.size()).write);
+  const size_t r = std::max<size_t>(call.r, expected_quorums(config, owners.size()).read);
   const bool needs_both =
       quorums_overlap(config.write_quorum, config.read_quorum, config.replication_n);
   return has_healthy_quorum(owners,

@@ -14,7 +14,8 @@ namespace {
 // `steps` use the buckets r (registers), s (sets) and c (counters).
 absl::StatusOr<Scenario> parse_steps(const std::string& steps) {
   return parse_scenario(absl::StrCat(
-      R"({"name": "x", "nodes": {"count": 3}, "buckets": [{"name": "r"},
+      R"({"name": "x", "nodes": {"count": 3}, "node": {"default_consistency": "eventual"},
+          "buckets": [{"name": "r"},
           {"name": "s", "type": "orswot"}, {"name": "c", "type": "pn_counter"}], "timeline": [)",
       steps, "]}"));
 }

@@ -15,6 +15,7 @@
 #include "core/env/membership_fault_points.h"
 #include "core/vnode/state/metrics.h"
 #include "sim/checkers/assertion_failure.h"
+#include "sim/checkers/expected_quorums.h"
 #include "sim/machine/replica_reader.h"
 #include "sim/random/knob_randomization.h"
 #include "sim/world/convergence.h"
@@ -553,7 +554,8 @@ void World::on_acknowledged(const Call& call, const ClientReply& reply) {
       disks.push_back(&machines_[machine].node->disk());
   }
   disk_oracle_.check_durable(
-      disks, plan.config.write_quorum, kDefaultLww, WorkloadKeyspace::key_name(call.key),
+      disks, uint32_t(expected_quorums(plan.config, scenario_.nodes.min_serving).write),
+      kDefaultLww, WorkloadKeyspace::key_name(call.key),
       keyspace_->value_of(call.bucket, call.key, call.id), reply.timestamp_ms);
 }
 

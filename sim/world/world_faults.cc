@@ -13,6 +13,7 @@
 #include "core/coordinator/load/admission.h"
 #include "core/storage/codec.h"
 #include "core/storage/record_keys.h"
+#include "sim/checkers/expected_quorums.h"
 #include "sim/machine/replica_reader.h"
 #include "sim/world/world.h"
 
@@ -125,7 +126,9 @@ void World::excuse_lost_writes(const std::vector<uint32_t>& machines) {
     const auto record = [&](const std::vector<const SimDiskImage*>& survivors, KeyLoss loss) {
       for (const StoredKey& key : find_lost_keys(node(lost).disk(), *configuration, survivors)) {
         const Bucket* bucket = configuration->bucket(std::string_view(key.bucket));
-        if (bucket && bucket->config.write_quorum >= owed().min_durable_quorum &&
+        if (bucket &&
+            expected_quorums(bucket->config, scenario_.nodes.min_serving).write >=
+                owed().min_durable_quorum &&
             !redis_load_.changes_quorums_of(key.bucket)) {
           // The write was not acknowledged. But without a quorum read, a client may have seen it.
           const BucketConfig& config = bucket->config;

@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "core/tool/jobs.h"
+#include "sim/checkers/expected_quorums.h"
 #include "sim/machine/replica_reader.h"
 #include "sim/world/world.h"
 
@@ -271,13 +272,13 @@ std::string World::find_omitted_problem(uint32_t asked, const Configuration& con
     if (health["available_replicas"][p] > running) return "a failed replica";
     for (const auto& [id, bucket] : configuration.buckets) {
       const auto owners = configuration.owners({bucket.config.replication_n, uint16_t(p)}, site);
-      const auto quorum = std::max(bucket.config.write_quorum, bucket.config.read_quorum);
+      const size_t quorum = expected_quorums(bucket.config, owners.size()).highest();
       // One small site among several is only a warning, also while a removed member is an owner.
       const size_t replicas = configuration.has_several_sites()
                                   ? std::min(owners.size(), configuration.site_members(site).size())
                                   : owners.size();
       if (health["status"] != "critical" && replicas >= quorum &&
-          std::ranges::count_if(owners, is_running) < quorum)
+          size_t(std::ranges::count_if(owners, is_running)) < quorum)
         return "a lost quorum of " + bucket.config.name;
     }
   }
@@ -455,7 +456,7 @@ bool World::has_lasting_problem() const {
   const Configuration& configuration = *serving_nodes()[0]->shards()[0].configuration();
   return std::ranges::any_of(configuration.buckets, [&](const auto& row) {
     const BucketConfig& bucket = row.second.config;
-    return std::max(bucket.read_quorum, bucket.write_quorum) > serving_nodes().size();
+    return expected_quorums(bucket, serving_nodes().size()).highest() > serving_nodes().size();
   });
 }
 

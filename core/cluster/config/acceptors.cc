@@ -33,9 +33,4 @@ bool has_available_majority(const Configuration& configuration, const PeerHealth
   return has_acceptor_majority(configuration, available);
 }
 
-bool has_single_acceptor(const Configuration& configuration) {
-  const std::vector<NodeNumber> voters = acceptors(configuration);
-  return voters.size() == 1 && configuration.has_other_members(voters[0]);
-}
-
 }  // namespace vordb::cluster

@@ -16,8 +16,5 @@ bool has_acceptor_majority(const Configuration& configuration,
                            const std::vector<NodeNumber>& nodes);
 // Whether the members that are available according to `health` include such a majority.
 bool has_available_majority(const Configuration& configuration, const PeerHealth& health);
-// Whether several members depend on one acceptor, so that the loss of a single node can block all
-// configuration changes. This is the case with two members.
-bool has_single_acceptor(const Configuration& configuration);
 
 }  // namespace vordb::cluster

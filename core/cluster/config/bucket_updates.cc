@@ -2,15 +2,23 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 
 namespace vordb::cluster {
 namespace {
 
-void set_quorums(Bucket& bucket, BucketQuorums quorums) {
-  bucket.config.write_quorum = quorums.write;
-  bucket.config.read_quorum = quorums.read;
+// The bucket's settings once the update has completed. They may be invalid.
+BucketConfig updated_config(const Bucket& bucket, const BucketUpdate& update) {
+  BucketConfig config = bucket.config;
+  config.ttl_seconds = update.ttl_seconds.value_or(config.ttl_seconds);
+  config.write_quorum = update.write_quorum;
+  config.read_quorum = update.read_quorum;
+  config.write_share = update.write_share;
+  config.read_share = update.read_share;
+  config.fill_quorums(bucket.target_quorums());
+  return config;
 }
 
 // Without a TTL, keys are read and written without regard to expiry. Turning it off would therefore
@@ -26,8 +34,8 @@ absl::Status check_ttl_update(const BucketConfig& before, uint64_t ttl_seconds) 
 }
 
 absl::Status check_site_sizes(const Configuration& current, BucketQuorums from, BucketQuorums to) {
-  const size_t raised =
-      std::max(to.write > from.write ? to.write : 0, to.read > from.read ? to.read : 0);
+  const size_t raised = std::max(to.write.count > from.write.count ? to.write.count : 0,
+                                 to.read.count > from.read.count ? to.read.count : 0);
   for (SiteId site = 0; site < SiteId(current.sites.size()); ++site) {
     const size_t members = count_remaining_members(current, site);
     if (members == 0 || members >= raised) continue;
@@ -48,19 +56,21 @@ const Bucket* bucket_to_update(const Configuration& configuration, const BucketU
 }
 
 BucketQuorums updated_quorums(const Bucket& bucket, const BucketUpdate& update) {
-  const BucketQuorums before = bucket.target_quorums();
-  return {update.write_quorum == 0 ? before.write : update.write_quorum,
-          update.read_quorum == 0 ? before.read : update.read_quorum};
+  return updated_config(bucket, update).quorums();
+}
+
+bool raises_quorum(const Bucket& bucket, BucketQuorums to) {
+  const BucketQuorums from = bucket.established_quorums();
+  const uint8_t n = bucket.config.replication_n;
+  return to.write.exceeds(from.write, n) || to.read.exceeds(from.read, n);
 }
 
 absl::StatusOr<Configuration> update_bucket(const Configuration& current,
                                             const BucketUpdate& update, bool accept_loss) {
   const Bucket* before = bucket_to_update(current, update);
   if (!before) return absl::NotFoundError("bucket not found");
-  const BucketQuorums from = before->established_quorums(), to = updated_quorums(*before, update);
-  Bucket after{before->id, before->config};
-  set_quorums(after, to);
-  after.config.ttl_seconds = update.ttl_seconds.value_or(before->config.ttl_seconds);
+  Bucket after{before->id, updated_config(*before, update)};
+  const BucketQuorums from = before->established_quorums(), to = after.config.quorums();
   absl::Status valid = check_bucket_config(after.config);
   if (valid.ok()) valid = check_ttl_update(before->config, after.config.ttl_seconds);
   if (valid.ok() && !accept_loss) valid = check_site_sizes(current, before->quorums(), to);
@@ -70,26 +80,29 @@ absl::StatusOr<Configuration> update_bucket(const Configuration& current,
   Configuration next = successor(current);
   if (keeps_quorums) {
     after.change = before->change;
-  } else if (to.write > from.write || to.read > from.read) {
+  } else if (raises_quorum(*before, to)) {
     after.change = QuorumChange{next.epoch, from, to};
     // Owners then reject the requests of coordinators that still use the old quorums (C11).
     for (Partition& partition : next.partitions) partition.partition_version = next.epoch;
   }
-  if (after.change)
-    set_quorums(after, {std::max(from.write, to.write), std::max(from.read, to.read)});
+  after.config.set_quorums(after.quorums());
   next.add_bucket(std::move(after));
   return next;
 }
 
-bool try_finish_quorum_changes(Configuration& next, uint64_t barrier_epoch) {
+bool try_finish_quorum_changes(Configuration& next, uint64_t barrier_epoch,
+                               BucketQuorums defaults) {
   // A later owner may have copied its data from owners that had not passed the barrier yet.
   const auto has_changed = [&](const Partition& p) { return p.partition_version > barrier_epoch; };
   if (next.quorum_change_epoch() == 0 ||
       std::any_of(next.partitions.begin(), next.partitions.end(), has_changed))
     return false;
   for (auto& [id, bucket] : next.buckets) {
-    set_quorums(bucket, bucket.target_quorums());
+    bucket.config.set_quorums(bucket.target_quorums());
     bucket.change.reset();
+  }
+  if (std::exchange(next.has_unchecked_databases, false)) {
+    for (auto& [id, empty] : next.unopened_databases) set_database_defaults(empty.config, defaults);
   }
   return true;
 }

@@ -17,6 +17,9 @@ const Bucket* bucket_to_update(const Configuration& configuration, const BucketU
 // The quorums that `bucket` has once the update has completed.
 BucketQuorums updated_quorums(const Bucket& bucket, const BucketUpdate& update);
 
+// Whether a change to these quorums needs two log entries.
+bool raises_quorum(const Bucket& bucket, BucketQuorums to);
+
 // Returns the configuration that applies or begins the update, which replaces a pending one.
 // Errors:
 // - NotFound, InvalidArgument.
@@ -26,6 +29,7 @@ absl::StatusOr<Configuration> update_bucket(const Configuration& current,
 
 // Completes all pending quorum changes, given that every owner has passed their barrier in
 // `barrier_epoch` or later (C40). Returns false if there is none, or if owners have changed since.
-bool try_finish_quorum_changes(Configuration& next, uint64_t barrier_epoch);
+// The barrier also shows that unchecked databases are empty, which then get the `defaults` (H9).
+bool try_finish_quorum_changes(Configuration& next, uint64_t barrier_epoch, BucketQuorums defaults);
 
 }  // namespace vordb::cluster

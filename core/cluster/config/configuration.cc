@@ -22,12 +22,19 @@ namespace {
 // Keeps deadlines from overflowing.
 constexpr uint64_t kMaxTtlSeconds = 100ull * 365 * 24 * 3600;
 
-void reserve_database(Configuration& next, BucketId id, std::string name) {
+void reserve_database(Configuration& next, BucketId id, std::string name, BucketQuorums defaults) {
   const uint8_t n = next.bucket(kDefaultLww)->config.replication_n;
-  next.unopened_databases[id] = {id, {std::move(name), BucketType::kRedis, 0, n, 1, 1}};
+  next.unopened_databases[id] = {id, {std::move(name), BucketType::kRedis, 0, n}};
+  set_database_defaults(next.unopened_databases[id].config, defaults);
 }
 
 }  // namespace
+
+void set_database_defaults(BucketConfig& database, BucketQuorums defaults) {
+  for (Quorum* quorum : {&defaults.write, &defaults.read})
+    quorum->count = std::min(quorum->count, database.replication_n);
+  database.set_quorums(defaults);
+}
 
 Configuration successor(const Configuration& current) {
   Configuration next = current;
@@ -142,7 +149,7 @@ bool Configuration::has_fenced_database(uint8_t n) const {
 }
 
 uint64_t Configuration::quorum_change_epoch() const {
-  uint64_t latest = 0;
+  uint64_t latest = has_unchecked_databases ? kFirstEpoch : 0;
   for (const auto& [id, bucket] : buckets) {
     if (bucket.change) latest = std::max(latest, bucket.change->epoch);
   }
@@ -298,8 +305,10 @@ Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
     config.name = row.default_bucket;
     initial.add_bucket(Bucket{default_bucket(row.type), std::move(config)});
   }
-  for (int number = 0; number < redis::kDatabaseCount; ++number)
-    reserve_database(initial, kFirstDatabaseId + BucketId(number), redis::database_name(number));
+  for (int number = 0; number < redis::kDatabaseCount; ++number) {
+    reserve_database(initial, kFirstDatabaseId + BucketId(number), redis::database_name(number),
+                     defaults.quorums());
+  }
   initial.partitions.assign(ring_size, Partition{kFirstEpoch});
   for (SiteId site = 0; site < SiteId(initial.sites.size()); ++site) {
     const cluster::OwnerLists owners =
@@ -323,13 +332,21 @@ absl::Status check_bucket_config(const BucketConfig& config) {
   if (config.replication_n < 1 || config.replication_n > kMaxReplication) {
     return absl::InvalidArgumentError("replication_n must be between 1 and 9");
   }
-  const auto check_quorum = [&](const char* name, uint8_t quorum) {
+  const auto check_quorum = [&](const char* name, uint8_t quorum, Share share) {
+    if (const size_t implied = Quorum(1, share).of(config.replication_n);
+        share != Share::kNone && quorum != implied) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(name, " is ", int(quorum), ", but the consistency level means ", implied,
+                       " with replication_n ", int(config.replication_n), "; omit one of them"));
+    }
     if (quorum >= 1 && quorum <= config.replication_n) return absl::OkStatus();
     return absl::InvalidArgumentError(absl::StrCat(
         name, " must be between 1 and replication_n, which is ", int(config.replication_n)));
   };
-  if (absl::Status w = check_quorum("write_quorum", config.write_quorum); !w.ok()) return w;
-  return check_quorum("read_quorum", config.read_quorum);
+  if (absl::Status w = check_quorum("write_quorum", config.write_quorum, config.write_share);
+      !w.ok())
+    return w;
+  return check_quorum("read_quorum", config.read_quorum, config.read_share);
 }
 
 static Configuration with_bucket(const Configuration& current, Configuration next,
@@ -358,7 +375,8 @@ absl::StatusOr<Configuration> create_bucket(const Configuration& current, Bucket
   return with_bucket(current, successor(current), std::move(config), /*keeps_data=*/true);
 }
 
-absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name) {
+absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name,
+                                            BucketQuorums defaults) {
   const Bucket* bucket = current.bucket(name);
   if (!bucket) return absl::NotFoundError("bucket not found");
   if (is_default_bucket(bucket->id)) {
@@ -367,7 +385,8 @@ absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::s
   Configuration next = successor(current);
   next.bucket_names.erase(std::string(name));
   next.buckets.erase(bucket->id);
-  if (redis::database_number(name) >= 0) reserve_database(next, next.epoch, std::string(name));
+  if (redis::database_number(name) >= 0)
+    reserve_database(next, next.epoch, std::string(name), defaults);
   return next;
 }
 
@@ -609,13 +628,19 @@ static void to_pb(const Bucket& from, pb::BucketRecord* to) {
   config->set_replication_n(from.config.replication_n);
   config->set_write_quorum(from.config.write_quorum);
   config->set_read_quorum(from.config.read_quorum);
+  config->set_write_share(uint32_t(from.config.write_share));
+  config->set_read_share(uint32_t(from.config.read_share));
   if (!from.change) return;
   pb::QuorumChangeRecord* change = to->mutable_change();
   change->set_epoch(from.change->epoch);
-  change->set_old_write_quorum(from.change->from.write);
-  change->set_old_read_quorum(from.change->from.read);
-  change->set_new_write_quorum(from.change->to.write);
-  change->set_new_read_quorum(from.change->to.read);
+  change->set_old_write_quorum(from.change->from.write.count);
+  change->set_old_read_quorum(from.change->from.read.count);
+  change->set_new_write_quorum(from.change->to.write.count);
+  change->set_new_read_quorum(from.change->to.read.count);
+  change->set_old_write_share(uint32_t(from.change->from.write.share));
+  change->set_old_read_share(uint32_t(from.change->from.read.share));
+  change->set_new_write_share(uint32_t(from.change->to.write.share));
+  change->set_new_read_share(uint32_t(from.change->to.read.share));
 }
 
 static void to_pb(const Partition& from, pb::PartitionRecord* to) {
@@ -668,6 +693,7 @@ void to_pb(const Configuration& from, pb::Configuration* to) {
   for (const auto& [id, bucket] : from.buckets) to_pb(bucket, to->add_buckets());
   for (const auto& [id, bucket] : from.unopened_databases)
     to_pb(bucket, to->add_unopened_databases());
+  to->set_databases_checked(!from.has_unchecked_databases);
   to->mutable_recent_operations()->Assign(from.recent_operations.begin(),
                                           from.recent_operations.end());
   to->mutable_enabled_features()->Assign(from.enabled_features.begin(),
@@ -689,17 +715,20 @@ absl::StatusOr<Bucket> bucket_from_pb(const pb::BucketRecord& from) {
   config.replication_n = uint8_t(from.config().replication_n());
   config.write_quorum = uint8_t(from.config().write_quorum());
   config.read_quorum = uint8_t(from.config().read_quorum());
+  config.write_share = Share(from.config().write_share());
+  config.read_share = Share(from.config().read_share());
   if (absl::Status valid = check_bucket_config(config); !valid.ok()) {
     return absl::DataLossError(absl::StrCat("invalid bucket in configuration: ", valid.message()));
   }
   if (!from.has_change()) return bucket;
   const pb::QuorumChangeRecord& record = from.change();
-  const QuorumChange& change = bucket.change.emplace(
-      QuorumChange{record.epoch(),
-                   {uint8_t(record.old_write_quorum()), uint8_t(record.old_read_quorum())},
-                   {uint8_t(record.new_write_quorum()), uint8_t(record.new_read_quorum())}});
-  if (std::max(change.from.write, change.to.write) != config.write_quorum ||
-      std::max(change.from.read, change.to.read) != config.read_quorum)
+  bucket.change = {record.epoch(),
+                   {{uint8_t(record.old_write_quorum()), Share(record.old_write_share())},
+                    {uint8_t(record.old_read_quorum()), Share(record.old_read_share())}},
+                   {{uint8_t(record.new_write_quorum()), Share(record.new_write_share())},
+                    {uint8_t(record.new_read_quorum()), Share(record.new_read_share())}}};
+  if (bucket.quorums().write.of(config.replication_n) != config.write_quorum ||
+      bucket.quorums().read.of(config.replication_n) != config.read_quorum)
     return absl::DataLossError("invalid configuration: malformed quorum change");
   return bucket;
 }
@@ -772,6 +801,7 @@ absl::StatusOr<Configuration> from_pb(const pb::Configuration& from) {
     if (!database.ok()) return database.status();
     to.unopened_databases[b.id()] = *std::move(database);
   }
+  to.has_unchecked_databases = !from.databases_checked();
   for (const pb::UserRecord& user : from.users()) to.users.push_back(user_from_pb(user));
   to.recent_operations.assign(from.recent_operations().begin(), from.recent_operations().end());
   if (from.replication_since_size() != kMaxReplication) {

@@ -31,13 +31,6 @@ class Configuration;
 class UserRecord;
 }  // namespace pb
 
-struct BucketQuorums {
-  uint8_t write = 1;
-  uint8_t read = 1;
-  bool operator==(const BucketQuorums&) const = default;
-  VORDB_FIELDS(BucketQuorums, write, read)
-};
-
 // A change that raises a quorum, between its two log entries (C39).
 struct QuorumChange {
   uint64_t epoch = 0;  // of the first entry
@@ -53,7 +46,11 @@ struct Bucket {
       config;  // during `change`, it has the higher of the old and new value of each quorum
   std::optional<QuorumChange> change = {};
 
-  BucketQuorums quorums() const { return {config.write_quorum, config.read_quorum}; }
+  // The quorums that requests use.
+  BucketQuorums quorums() const {
+    if (!change) return config.quorums();
+    return {joint(change->from.write, change->to.write), joint(change->from.read, change->to.read)};
+  }
   // The quorums whose guarantees hold, and those that will apply once `change` has completed.
   BucketQuorums established_quorums() const { return change ? change->from : quorums(); }
   BucketQuorums target_quorums() const { return change ? change->to : quorums(); }
@@ -63,7 +60,8 @@ struct Bucket {
   bool has_expiry_entries() const {
     return config.ttl_seconds > 0 && config.type != BucketType::kLww && !is_redis();
   }
-  // Whether every read quorum overlaps every write quorum: W + R > N.
+  // Whether every read quorum overlaps every write quorum: W + R > N. They then also overlap among
+  // fewer owners.
   bool is_strict() const {
     return quorums_overlap(config.write_quorum, config.read_quorum, config.replication_n);
   }
@@ -164,9 +162,11 @@ struct Configuration {
   std::array<uint64_t, kMaxReplication> replication_since{};
   std::map<BucketId, Bucket> buckets;
   std::map<std::string, BucketId, std::less<>> bucket_names;
-  // The numbered Redis databases that are not in `buckets`. Their IDs are reserved, so that a node
-  // can write to them without a majority (H9).
+  // The numbered Redis databases that are not in `buckets`. Their IDs are reserved, so that they
+  // can be read without a log entry (H9).
   std::map<BucketId, Bucket> unopened_databases;
+  // Whether those may have data, which version 0.2.0 could write without opening them (H9).
+  bool has_unchecked_databases = false;
   // The IDs of the latest configuration operations, oldest first. A proposer looks for its own ID
   // here to learn that its operation was applied.
   std::vector<uint64_t> recent_operations;
@@ -187,7 +187,8 @@ struct Configuration {
   // Whether a later configuration has created the bucket, so that its absence is no deletion. A
   // bucket's ID is the epoch of its creation.
   bool is_future_bucket(BucketId id) const { return id > epoch; }
-  // The epoch of the latest quorum change that is pending; 0 if there is none.
+  // The epoch of the latest quorum change that is pending; 0 if there is none. The check of the
+  // unopened databases counts as one.
   uint64_t quorum_change_epoch() const;
   const User* user(UserId id) const;
   const User* user(std::string_view name) const;
@@ -229,8 +230,8 @@ struct Configuration {
   bool operator==(const Configuration&) const = default;
   VORDB_FIELDS(Configuration, epoch, cluster_id, previous_checksum, ring_size, members, last_node,
                removed_epoch, lost_members, sites, partitions, replication_since, buckets,
-               bucket_names, unopened_databases, recent_operations, enabled_features, users,
-               former_clusters)
+               bucket_names, unopened_databases, has_unchecked_databases, recent_operations,
+               enabled_features, users, former_clusters)
 };
 
 // The facts about a node's own site that every request needs.
@@ -259,6 +260,9 @@ inline bool is_default_bucket(BucketId id) { return id < kFirstDatabaseId; }
 Configuration initial_configuration(std::string cluster_id, uint32_t ring_size,
                                     std::vector<Member> members, const BucketConfig& defaults);
 
+// Gives a numbered Redis database the default quorums, but at most its number of replicas.
+void set_database_defaults(BucketConfig& database, BucketQuorums defaults);
+
 // Returns a copy of `current` with the next epoch, linked to `current` by its checksum.
 Configuration successor(const Configuration& current);
 
@@ -281,8 +285,10 @@ absl::Status check_bucket_config(const BucketConfig& config);
 // Returns the next configuration, or InvalidArgument or AlreadyExists. An unopened database keeps
 // its ID, and so its data, if `config` has its type and replication factor.
 absl::StatusOr<Configuration> create_bucket(const Configuration& current, BucketConfig config);
-// Returns the next configuration, or NotFound, or PermissionDenied for a default bucket.
-absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name);
+// Returns the next configuration, or NotFound, or PermissionDenied for a default bucket. A numbered
+// database becomes an unopened one with the quorums `defaults`.
+absl::StatusOr<Configuration> delete_bucket(const Configuration& current, std::string_view name,
+                                            BucketQuorums defaults = {});
 // Empties a Redis database by giving its name a new bucket ID. If `config.replication_n` is not 0,
 // also applies `config`, creating the bucket if necessary. If it is 0, flushing a missing bucket is
 // a no-op and returns AlreadyExists ("already in effect"), which callers report as success. Returns

@@ -21,6 +21,10 @@ constexpr bool quorums_overlap(size_t w, size_t r, size_t n) { return w + r > n;
 // Returns 0 if n < quorum.
 constexpr size_t min_to_overlap(size_t quorum, size_t n) { return n < quorum ? 0 : n - quorum + 1; }
 
+// The number of owners, out of n, that a new home needs: it overlaps all read and write quorums
+// (H11).
+constexpr size_t failover_quorum(size_t r, size_t n) { return std::max(r, min_to_overlap(r, n)); }
+
 namespace quorum_laws {
 
 // The size of the largest subset of n members that is disjoint from a given subset, found by brute

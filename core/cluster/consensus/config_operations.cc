@@ -326,7 +326,8 @@ Result dissolve_site(const ConfigOperation& operation, const Configuration& curr
 
 Result progress(const ConfigOperation& operation, const Configuration& current) {
   Configuration next = successor(current);
-  bool changed = try_finish_quorum_changes(next, operation.barrier_epoch);
+  bool changed =
+      try_finish_quorum_changes(next, operation.barrier_epoch, operation.default_quorums);
   for (const CompletedMove& completed : operation.completed_moves) {
     if (completed.move_epoch == 0 ||
         next.partition({1, completed.partition}, completed.site).move_epoch != completed.move_epoch)
@@ -394,7 +395,7 @@ Result dispatch_operation(const ConfigOperation& operation, const Configuration&
     case Kind::kCreateBucket:
       return create_bucket(current, operation.bucket);
     case Kind::kDeleteBucket:
-      return delete_bucket(current, operation.bucket.name);
+      return delete_bucket(current, operation.bucket.name, operation.default_quorums);
     case Kind::kFlushBucket:
       return flush_bucket(current, operation.bucket);
     case Kind::kUpdateBucket:
@@ -539,7 +540,7 @@ std::vector<std::string> newly_unusable_buckets(const Configuration& current,
                                                 const Configuration& next) {
   std::vector<std::string> names;
   for (const auto& [id, bucket] : next.buckets) {
-    const size_t quorum = std::max(bucket.config.read_quorum, bucket.config.write_quorum);
+    const size_t quorum = joint(bucket.quorums().read, bucket.quorums().write).count;
     for (SiteId site = 0; site < SiteId(next.sites.size()); ++site) {
       const size_t after = ring_members(next, site).size();
       if (after == 0 || after >= quorum || quorum > ring_members(current, site).size()) continue;
@@ -634,15 +635,17 @@ struct Quorums {
   size_t highest_write = 0;
 };
 
-Quorums quorums_of(const Configuration& configuration, PlacementId placement) {
+// For an owner set of the given size.
+Quorums quorums_of(const Configuration& configuration, PlacementId placement, size_t owners) {
   const size_t majority = smallest_majority(placement.n);
   Quorums quorums{majority, majority, majority};
   for (const auto& [id, bucket] : configuration.buckets) {
     if (bucket.config.replication_n != placement.n) continue;
     for (const BucketQuorums each :
          {bucket.established_quorums(), bucket.quorums(), bucket.target_quorums()}) {
-      const size_t w = each.write, r = each.read;
-      if (!quorums_overlap(w, r, placement.n)) continue;
+      if (!quorums_overlap(each.write.of(placement.n), each.read.of(placement.n), placement.n))
+        continue;
+      const size_t w = each.write.of(owners), r = each.read.of(owners);
       quorums.lowest = std::min({quorums.lowest, w, r});
       quorums.lowest_read = std::min(quorums.lowest_read, r);
       quorums.highest_write = std::max(quorums.highest_write, w);
@@ -671,7 +674,7 @@ bool has_other_replicas(const Configuration& configuration, PlacementId placemen
 size_t uncapped_handoff_quorum(const Configuration& configuration, PlacementId placement,
                                SiteId site) {
   const size_t owners = configuration.owners(placement, site).size();
-  const size_t needed = min_to_overlap(quorums_of(configuration, placement).lowest, owners);
+  const size_t needed = min_to_overlap(quorums_of(configuration, placement, owners).lowest, owners);
   return std::clamp<size_t>(needed, 1, std::max<size_t>(owners, 1));
 }
 
@@ -684,7 +687,7 @@ size_t handoff_quorum(const Configuration& configuration, PlacementId placement,
 
 size_t cutover_quorum(const Configuration& configuration, PlacementId placement, SiteId site) {
   const size_t owners = configuration.next_owners(placement, site).size();
-  const Quorums quorums = quorums_of(configuration, placement);
+  const Quorums quorums = quorums_of(configuration, placement, owners);
   const size_t needed =
       std::max(quorums.highest_write, min_to_overlap(quorums.lowest_read, owners));
   return std::clamp<size_t>(needed, 1, std::max<size_t>(owners, 1));

@@ -111,10 +111,11 @@ struct ConfigOperation {
   std::vector<HomeMove> home_moves;
   UserChange user;
   BucketUpdate bucket_update;
-  uint64_t barrier_epoch = 0;  // see try_finish_quorum_changes(); 0: some owner has not passed
+  uint64_t barrier_epoch = 0;     // see try_finish_quorum_changes(); 0: some owner has not passed
+  BucketQuorums default_quorums;  // the proposer's, for unopened databases
   VORDB_FIELDS(ConfigOperation, kind, id, bucket, joiner, node, nonce, accept_loss, is_exclusive,
                blocks_move, address, zone, site, features, completed_moves, completed_handoffs,
-               home_moves, user, bucket_update, barrier_epoch)
+               home_moves, user, bucket_update, barrier_epoch, default_quorums)
 };
 
 // Returns the next configuration, or:

@@ -305,9 +305,15 @@ void Handshakes::check_for_pause(Context& ctx) {
 
 void Handshakes::run_clone_check(Context& ctx) {
   CloneDetector& detector = ctx.clone_detector;
-  const CloneDetector::Inputs now{ctx.now_us(), ctx.env.clock.wall_ms(),
+  const bool is_listening = may_replace_member(ctx.config(), detector.history()) &&
+                            ctx.now_us() < ctx.liveness.detector().started_us() +
+                                               1000 * ctx.options().first_start_wait_ms;
+  const CloneDetector::Inputs now{ctx.now_us(),
+                                  ctx.env.clock.wall_ms(),
                                   ctx.liveness.detector().started_us(),
-                                  ctx.env.knobs.vnode.hlc_bound_lead_ms, ctx.timeouts()};
+                                  ctx.env.knobs.vnode.hlc_bound_lead_ms,
+                                  ctx.timeouts(),
+                                  is_listening};
   switch (detector.evaluate(ctx.config(), ctx.self(), ctx.options().address, now)) {
     case CloneDetector::Action::kNone:
       return;

@@ -81,8 +81,7 @@ Configuration make_bootstrap_entry(const NodeOptions& options, std::vector<Membe
   BucketConfig defaults;
   defaults.ttl_seconds = options.default_ttl_seconds;
   defaults.replication_n = options.replication_n;
-  defaults.write_quorum = options.default_write_quorum;
-  defaults.read_quorum = options.default_read_quorum;
+  defaults.set_quorums(options.default_quorums);
   return initial_configuration(std::move(cluster_id), options.ring_size, std::move(members),
                                defaults);
 }

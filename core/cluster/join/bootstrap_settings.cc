@@ -23,8 +23,7 @@ std::string bootstrap_settings(const NodeOptions& options) {
   }
   return absl::StrCat(nodes, "\nring_size = ", options.ring_size,
                       "\nreplication_n = ", int(options.replication_n),
-                      "\ndefault_write_quorum = ", int(options.default_write_quorum),
-                      "\ndefault_read_quorum = ", int(options.default_read_quorum),
+                      "\ndefault_consistency = ", to_string(options.default_quorums),
                       "\ndefault_ttl_seconds = ", options.default_ttl_seconds,
                       options.site == kDefaultSite ? "\nno site" : "\na site");
 }

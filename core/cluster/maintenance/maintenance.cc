@@ -143,7 +143,7 @@ void Maintenance::tick(Context& ctx) {
   open_written_databases(ctx);
 }
 
-// Records the databases that were written without a majority, so that backups include them (H9).
+// An unchecked database that has data keeps the quorums with which that was written (H9).
 void Maintenance::open_written_databases(Context& ctx) const {
   for (const ShardReport& report : moves_.shard_reports()) {
     for (const BucketId id : report.written_databases) {
@@ -199,6 +199,7 @@ void Maintenance::propose_progress(Context& ctx) {
   if (operation.completed_moves.empty() && operation.completed_handoffs.empty() &&
       operation.barrier_epoch == 0)
     return;
+  operation.default_quorums = ctx.options().default_quorums;
   submit_unless_joining(std::move(operation), ctx);
 }
 

@@ -79,17 +79,19 @@ CloneDetector::Action CloneDetector::evaluate(const Configuration& configuration
     return is_waiting_to_serve(service_) ? Action::kServe : Action::kNone;
   const Verdict verdict = this->verdict(configuration, self, inputs.now_us, inputs.timeouts);
   if (verdict == Verdict::kClone) return Action::kMarkClone;
-  // While it waits for its clock, a process must keep renewing its acceptances.
-  const bool clock_is_behind = is_waiting_to_serve(service_) && must_wait_for_clock(inputs);
-  if (verdict == Verdict::kServe && !clock_is_behind) has_majority_ = true;
+  // While it waits, a process must keep renewing its acceptances.
+  const bool is_early =
+      is_waiting_to_serve(service_) && (must_wait_for_clock(inputs) || inputs.is_listening);
+  if (verdict == Verdict::kServe && !is_early) has_majority_ = true;
   if (!is_waiting_to_serve(service_)) return Action::kNone;
   awaited_members_ = find_awaited(configuration, self, inputs.now_us, inputs.timeouts);
   // Without a majority, it serves only at the address where the other members will probe for it.
   const bool may_serve =
       verdict == Verdict::kServe ||
       (verdict == Verdict::kServeWithoutVote && configuration.member(self)->address == address);
-  if (may_serve && !clock_is_behind) return Action::kServe;
-  const bool hold_expired = inputs.now_us >= inputs.started_us + kHoldRequestsUs;
+  if (may_serve && !is_early) return Action::kServe;
+  const bool hold_expired =
+      inputs.now_us >= inputs.started_us + kHoldRequestsUs && !inputs.is_listening;
   return service_ == ServiceLevel::kStarting && hold_expired ? Action::kRejectRequests
                                                              : Action::kNone;
 }
@@ -196,6 +198,10 @@ bool CloneDetector::has_reports_of_majority(const Configuration& configuration, 
     if (is_fresh(peer.report, now_us, timeouts)) reporters.push_back(node);
   }
   return has_acceptor_majority(configuration, reporters);
+}
+
+bool may_replace_member(const Configuration& configuration, const ProcessHistory& history) {
+  return configuration.members.size() == 1 && history.last_serving.boot == 0;
 }
 
 }  // namespace vordb::cluster

@@ -40,6 +40,10 @@ struct Timeouts {
 // the same address, or for the member that has received the same number after a restore (C38).
 bool is_report_on(const pb::KnownStart& report, const Member& member);
 
+// Whether the node has created its cluster and has yet to serve. It may have lost the disk of a
+// member of another cluster (C37).
+bool may_replace_member(const Configuration& configuration, const ProcessHistory& history);
+
 class CloneDetector {
  public:
   CloneDetector() = default;  // for decoding a checkpoint
@@ -72,6 +76,7 @@ class CloneDetector {
     uint64_t started_us = 0;         // when this process started
     uint64_t max_clock_wait_ms = 0;  // the longest wait for the wall clock to pass `hlc_bound_ms`
     Timeouts timeouts;
+    bool is_listening = false;  // for members that expect this node, before its first service (C37)
   };
   // Returns the next action, given the reports so far. `address` is the node's current address.
   Action evaluate(const Configuration& configuration, NodeNumber self, const std::string& address,

@@ -155,7 +155,7 @@ TEST_CASE("guards: force is rejected on a clone of a running member") {
 TEST_CASE("guards: a leave needs accept_loss if too few members remain for a quorum") {
   MembershipHarness harness(7);
   harness.create_node("n1");
-  harness.nodes[0]->options.default_read_quorum = 2;
+  harness.nodes[0]->options.default_quorums.read = 2;
   harness.start(0);
   grow_to(harness, 3);
   // Each of these leaves would be harmless without the other.

@@ -65,6 +65,25 @@ TEST_CASE("outsiders: a first node with an empty disk stops serving until an ope
   CHECK(serves_requests(harness, 0));
 }
 
+TEST_CASE("outsiders: a node listens for former peers before it serves a new cluster (C37)") {
+  MembershipHarness harness(1);
+  grow_to(harness, 3);
+  harness.wipe(0);
+  harness.nodes[0]->options.first_start_wait_ms = 400;
+  bool has_peers = true;
+  SUBCASE("with peers") {}
+  SUBCASE("without peers") {
+    has_peers = false;
+    for (const size_t node : {1, 2}) harness.crash(node);
+  }
+  // A crash during the wait does not shorten it.
+  for (int start = 0; start < 2; ++start) {
+    restart(harness, 0);
+    CHECK_FALSE(harness.run_until(350, [&] { return serves_requests(harness, 0); }));
+  }
+  CHECK(harness.run_until(3'000, [&] { return serves_requests(harness, 0); }) == !has_peers);
+}
+
 TEST_CASE("outsiders: a first node with an empty disk and another name is displaced too (C37)") {
   MembershipHarness harness(1);
   grow_to(harness, 3);

@@ -276,8 +276,8 @@ TEST_CASE("membership: a node that missed the replacement of all other members c
     MembershipHarness harness(9);
     harness.create_node("n1");
     // Partitions must be able to move while n3 is down.
-    harness.nodes[0]->options.default_write_quorum = harness.nodes[0]->options.default_read_quorum =
-        2;
+    harness.nodes[0]->options.default_quorums.write =
+        harness.nodes[0]->options.default_quorums.read = 2;
     harness.start(0);
     grow_to(harness, 3);
     const auto backup = harness.nodes[2]->disk;

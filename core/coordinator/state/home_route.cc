@@ -88,11 +88,11 @@ std::optional<ClientError> check_fenced_home(BucketId bucket, PlacementId placem
   if (!database || (home != turn.node && turn.peers.is_available(home)) ||
       turn.pause.is_reconnecting(turn.env.clock.monotonic_us()))
     return std::nullopt;
-  const auto available =
-      std::ranges::count_if(configuration.owners(placement, turn.site.id), [&](NodeNumber owner) {
-        return configuration.is_member(owner) && turn.peers.is_available(owner);
-      });
-  if (available < database->config.read_quorum) {
+  const std::span<const NodeNumber> owners = configuration.owners(placement, turn.site.id);
+  const auto available = std::ranges::count_if(owners, [&](NodeNumber owner) {
+    return configuration.is_member(owner) && turn.peers.is_available(owner);
+  });
+  if (size_t(available) < database->quorums().read.of(owners.size())) {
     return rejected(ErrorCode::kUnavailable,
                     "this node reaches too few replicas of the key for its consistent database",
                     "retry on a node that reaches a majority");

@@ -31,10 +31,12 @@ OwnerMask OwnerSets::bit(NodeNumber node) const {
   return 0;
 }
 
-bool OwnerSets::has_quorum(OwnerMask mask, unsigned needed) const {
+bool OwnerSets::has_quorum(OwnerMask mask, Quorum needed) const {
   const OwnerMask counted = mask & members;
-  return unsigned(std::popcount(counted & owners)) >= needed &&
-         (next_owners == 0 || unsigned(std::popcount(counted & next_owners)) >= needed);
+  const auto is_reached = [&](OwnerMask set) {
+    return size_t(std::popcount(counted & set)) >= needed.of(size_t(std::popcount(set)));
+  };
+  return is_reached(owners) && (next_owners == 0 || is_reached(next_owners));
 }
 
 unsigned OwnerSets::max_quorum() const {

@@ -34,8 +34,8 @@ struct OwnerSets {
   // Returns the node's bit, or 0 if it is in neither set.
   OwnerMask bit(NodeNumber node) const;
   // Whether `mask` contains at least `needed` nodes of each owner set, not counting removed nodes.
-  bool has_quorum(OwnerMask mask, unsigned needed) const;
-  // Returns the largest `needed` for which has_quorum() can be true.
+  bool has_quorum(OwnerMask mask, Quorum needed) const;
+  // Returns the largest count for which has_quorum() can be true.
   unsigned max_quorum() const;
 
   bool operator==(const OwnerSets&) const = default;

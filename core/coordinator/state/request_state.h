@@ -89,11 +89,14 @@ struct PushProgress {
 
 // The state that only a client's read has (reader.h). All zero for a mutation.
 struct ReadState {
-  bool is_strict = false;               // whether W owners must hold the result (C15)
+  bool is_strict = false;        // whether W owners must hold the result (C15)
+  bool began_alone = false;      // whether it would be strict, but its node was the only owner
+  bool counts_replicas = false;  // see ClientRequest::replica_wait_ms
   bool is_checking_set_exists = false;  // whether it is checking that a set exists (probe_set())
   // The owners that have confirmed a removal, if that has caused the current read (D24).
   OwnerMask confirming_owners = 0;
-  VORDB_FIELDS(ReadState, is_strict, is_checking_set_exists, confirming_owners)
+  VORDB_FIELDS(ReadState, is_strict, began_alone, counts_replicas, is_checking_set_exists,
+               confirming_owners)
 };
 
 // The state that only a mutation has (writer.h).
@@ -125,8 +128,8 @@ struct WriteState {
 struct QuorumState {
   Stage stage = Stage::kReadingOne;
   OwnerSets sets;                    // the owners for the current attempt
-  uint8_t responses_needed = 1;      // read responses required per owner set
-  uint8_t w = 1;                     // owners to await per set for a write or write-back; 0: none
+  Quorum responses_needed = 1;       // read responses required per owner set
+  Quorum w = 1;                      // owners to await per set for a write or write-back; 0: none
   HomeRoute home;                    // for a Redis request: the choice of the executing owner
   OwnerMask tried_owners = 0;        // owners to skip, because they were already tried or failed
   std::optional<ClientError> error;  // the last error, to report if the request gives up
@@ -144,16 +147,16 @@ struct QuorumState {
   Box<Observation> observation;  // the writes in the reply that the local replica may lack (D19)
 
   // The largest quorum that any stage of the request needs.
-  unsigned largest_quorum() const {
-    return std::max({w, write && !write->needs_read ? w : responses_needed, owner_quorums().read,
-                     owner_quorums().write});
+  Quorum largest_quorum() const {
+    return joint(joint(w, write && !write->needs_read ? w : responses_needed),
+                 joint(owner_quorums().read, owner_quorums().write));
   }
   // The quorums that the executing owner of a Redis command obtains instead of the coordinator.
   const OwnerQuorums& owner_quorums() const {
     return write ? write->mutation.quorums : read.quorums;
   }
   // Whether the partition has too few owners for the quorum until its move to other nodes ends.
-  bool awaits_handoff() const { return sets.max_quorum() < largest_quorum(); }
+  bool awaits_handoff() const { return !sets.has_quorum(sets.members, largest_quorum()); }
   NodeNumber mutator() const { return write ? write->mutator : 0; }
   bool is_applied() const { return write && write->dot.counter != 0; }  // false for a no-op
   bool may_be_applied() const { return stage == Stage::kMutating || is_applied(); }
@@ -206,11 +209,11 @@ struct ListingState {
   // follow apply only in this case.
   bool wants_all_replicas = false;
   bool replicas_agree = true;  // whether each partition's owners have reported equal clocks
-  uint8_t min_responses = 1;   // the number of owners that must respond for each partition
+  Quorum min_responses = 1;    // the number of owners that must respond for each partition
   std::vector<NodeNumber> missing_nodes;  // unreachable owners, which are not waited for again
   bool needs_home = false;                // whether each partition is listed on its home (H1)
   // The quorums that the owner that lists a partition obtains itself before it replies. They are 0
-  // (none) with `wants_all_replicas`, and for buckets other than Redis databases.
+  // (none) with `wants_all_replicas`.
   OwnerQuorums quorums;
   VORDB_FIELDS(ListingState, bucket, replication_n, limit, parts, next_partition, keys, key_bytes,
                skipped_keys, scanned_bytes, max_parts, wants_all_replicas, replicas_agree,
@@ -291,9 +294,10 @@ struct RequestState {
   void raise_quorums(const Configuration& configuration) {
     const Bucket* bucket = configuration.bucket(quorum_bucket);
     if (!bucket || !(mutates(operation) || quorum->client_read.is_strict)) return;
-    quorum->w = std::max(quorum->w, bucket->config.write_quorum);
-    quorum->responses_needed = std::max({quorum->responses_needed, bucket->config.read_quorum,
-                                         quorum->client_read.is_strict ? quorum->w : uint8_t{1}});
+    quorum->w = joint(quorum->w, bucket->quorums().write);
+    quorum->responses_needed = joint(quorum->responses_needed, bucket->quorums().read);
+    if (quorum->client_read.is_strict)
+      quorum->responses_needed = joint(quorum->responses_needed, quorum->w);
   }
   // The Redis bucket that now has the name `database`, or null.
   const Bucket* current_database(const Configuration& configuration) const {

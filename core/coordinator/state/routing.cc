@@ -90,14 +90,11 @@ OwnerMask preferred_quorum(const QuorumState& quorum, const Turn& turn) {
   }
 }
 
-// A request with an r below the bucket's R gets no consistency guarantee.
 OwnerQuorums owner_quorums(const Bucket& bucket, uint32_t r) {
-  if (!types::data_type(bucket).layout().runs_programs) return {};
-  const uint8_t read = r == 0 ? bucket.config.read_quorum : uint8_t(r);
-  if (bucket.is_strict() && read >= bucket.config.read_quorum)
-    return {read, bucket.config.write_quorum};
+  const Quorum read = read_quorum(bucket, r);
+  if (is_strict_read(bucket, r)) return {read, bucket.quorums().write};
   // The executing owner's own replica suffices for a non-strict R of 1, so it obtains no quorum.
-  return {.read = read > 1 ? read : uint8_t{0}};
+  return {.read = read.exceeds_one() ? read : Quorum()};
 }
 
 uint64_t network_time_us(const QuorumState& quorum, const Turn& turn) {
@@ -108,14 +105,16 @@ uint64_t network_time_us(const QuorumState& quorum, const Turn& turn) {
     if (turn.peers.is_available(node)) times_us.push_back(time_us(node));
   }
   std::sort(times_us.begin(), times_us.end());
-  const auto quorum_us = [&](size_t size) { return times_us[std::min(size, times_us.size() - 1)]; };
+  const auto quorum_us = [&](Quorum needed) {
+    return times_us[std::min(needed.of(quorum.sets.nodes.size()), times_us.size() - 1)];
+  };
   const uint64_t read_us =
       std::max(quorum_us(quorum.responses_needed), time_us(quorum.home.executor()));
   // The owner that executes a program needs a round trip for each quorum above 1. Its distances to
   // the other owners are unknown, so the longest one is assumed.
   const OwnerQuorums& obtained = quorum.owner_quorums();
-  const uint64_t owner_us =
-      times_us.back() * (uint64_t{obtained.read > 1} + uint64_t{obtained.write > 1});
+  const uint64_t owner_us = times_us.back() * (uint64_t{obtained.read.exceeds_one()} +
+                                               uint64_t{obtained.write.exceeds_one()});
   if (!quorum.write) return owner_us + read_us;
   return owner_us + (quorum.write->needs_read ? read_us : 0) +
          std::max(quorum_us(quorum.w), time_us(quorum.write->mutator));

@@ -31,9 +31,20 @@ inline bool needs_home(const ClientRequest& request) {
          (mutates(request.operation) || (!request.allows_stale && !request.all_replicas));
 }
 
+// The quorums of a request that names `w` or `r`, or 0 for the bucket's.
+inline Quorum write_quorum(const Bucket& bucket, uint32_t w) {
+  return w == 0 ? bucket.quorums().write : Quorum(uint8_t(w));
+}
+inline Quorum read_quorum(const Bucket& bucket, uint32_t r) {
+  return r == 0 ? bucket.quorums().read : Quorum(uint8_t(r));
+}
+// Whether a read gets the guarantees of overlapping quorums. An `r` below the bucket's R does not.
+inline bool is_strict_read(const Bucket& bucket, uint32_t r) {
+  return bucket.is_strict() && (r == 0 || r >= bucket.config.read_quorum);
+}
+
 // Returns the quorums that the executing owner obtains for a program or listing in `bucket` (H7).
-// A quorum of 0 means none, as for types without programs. `r` is that of the request, or 0 for the
-// bucket's.
+// A quorum of 0 means none.
 OwnerQuorums owner_quorums(const Bucket& bucket, uint32_t r);
 
 // Returns the placement of a key, where `key_hash` is its ring_hash().
@@ -45,6 +56,11 @@ inline bool is_sole_owner(PlacementId placement, const Turn& turn) {
   const auto owners = turn.configuration.owners(placement, turn.site.id);
   return turn.site.is_only_site && owners.size() == 1 && owners[0] == turn.node &&
          turn.configuration.next_owners(placement, turn.site.id).empty();
+}
+
+// Whether this node is the only owner, and `quorum` needs no other.
+inline bool is_sole_quorum(Quorum quorum, PlacementId placement, const Turn& turn) {
+  return quorum.count <= 1 && is_sole_owner(placement, turn);
 }
 
 // Whether the local vnode alone forms a quorum of 1.

@@ -59,6 +59,13 @@ UserId Authenticator::find_user(const std::string& name, const std::string& secr
 std::optional<ClientError> Login::log_in(const Credentials& credentials) {
   const std::string& name = credentials.user;
   secret_hash_ = sha256(credentials.secret);
+  if (authenticator_.is_cut_off() && is_enabled() && name != kAdminName) {
+    user_ = kNoUser;
+    return rejected(
+        ErrorCode::kNotReady,
+        "this node is cut off from its cluster, so it cannot verify users other than admin",
+        "retry on another node");
+  }
   // A Redis transaction runs to its end before the connection is closed.
   user_ = has_failed_too_often() ? kNoUser : authenticator_.find_user(name, secret_hash_);
   if (user_ != kNoUser) {

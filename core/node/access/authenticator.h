@@ -26,6 +26,10 @@ class Authenticator {
   // Returns true if the users changed.
   bool set_configuration(std::shared_ptr<const Configuration> configuration);
 
+  // A node that is cut off (C42) may have missed a revocation, so only admin can log in.
+  void set_cut_off(bool is_cut_off) { is_cut_off_ = is_cut_off; }
+  bool is_cut_off() const { return is_cut_off_; }
+
   bool is_enabled() const { return !admin_hashes_.empty(); }
   const Configuration& configuration() const { return *configuration_; }
   // The user for clients without credentials; kNoUser if anonymous access is not configured.
@@ -41,6 +45,7 @@ class Authenticator {
   std::shared_ptr<const Configuration> configuration_ = std::make_shared<Configuration>();
   UserId anonymous_user_ = kNoUser;
   bool anonymous_has_data_access_ = false;
+  bool is_cut_off_ = false;
 };
 
 // The login state of one connection. Also writes the connection's audit log entries.
@@ -51,6 +56,7 @@ class Login {
       : authenticator_(authenticator), audit_(audit), address_(std::move(address)) {}
 
   UserId user() const { return user_ ? *user_ : authenticator_.anonymous_user(); }
+  bool is_enabled() const { return authenticator_.is_enabled(); }
   const std::string& address() const { return address_; }
   // Whether the connection is subject to the memory limits and eviction of UnauthenticatedPool. One
   // successful login exempts the connection permanently, since a proxy may mix requests with and
@@ -61,9 +67,9 @@ class Login {
   // Whether a request may exceed kMaxUnauthenticatedBytes.
   bool allows_large_requests() const { return user() != kNoUser && !is_restricted(); }
 
-  // Returns kUnauthenticated for invalid credentials, or kNotReady if the user is unknown and the
-  // node has not joined a cluster yet. After an error the connection has no user, not even the
-  // anonymous one.
+  // Returns kUnauthenticated for invalid credentials, or kNotReady if the node cannot tell: it has
+  // not joined a cluster yet, or is cut off. After an error the connection has no user, not even
+  // the anonymous one.
   std::optional<ClientError> log_in(const Credentials& credentials);
   // Reverts to the anonymous user.
   void log_out() { user_.reset(); }

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <set>
 #include <span>
+#include <tuple>
 #include <utility>
 
 #include "core/api/node_options.h"
@@ -25,8 +26,8 @@ constexpr int64_t kSecondsPerDay = 86'400;
 constexpr int64_t kCertificateWarningSeconds = 14 * kSecondsPerDay;
 constexpr size_t kMaxListedNames = 5;
 
-uint8_t highest_quorum(const BucketConfig& bucket) {
-  return std::max(bucket.read_quorum, bucket.write_quorum);
+Quorum highest_quorum(const Bucket& bucket) {
+  return joint(bucket.quorums().read, bucket.quorums().write);
 }
 
 std::string abbreviated_list(const std::vector<std::string>& names) {
@@ -51,7 +52,7 @@ bool is_serving(const MemberObservation& seen) { return seen.report && seen.repo
 // Such a site can still serve the other buckets, and other sites can serve this one.
 bool is_site_too_small(const Configuration& configuration, SiteId site, const Bucket& bucket) {
   return configuration.has_several_sites() &&
-         configuration.site_members(site).size() < size_t(highest_quorum(bucket.config));
+         configuration.site_members(site).size() < highest_quorum(bucket).count;
 }
 
 class HealthEvaluator {
@@ -80,6 +81,7 @@ class HealthEvaluator {
     for (const MemberHealth& member : health_.members) check_member(member);
     check_outsiders();
     check_majority();
+    check_pairs();
     check_sites();
     check_handoff();
     check_quorum_changes();
@@ -147,7 +149,7 @@ class HealthEvaluator {
     }
     for (const auto& [id, bucket] : configuration_.buckets) {
       const size_t replicas = std::min<size_t>(bucket.config.replication_n, fewest_replicas);
-      if (highest_quorum(bucket.config) >= replicas)
+      if (highest_quorum(bucket).of(replicas) >= replicas)
         health_.buckets_without_spare.push_back(bucket.config.name);
     }
   }
@@ -432,6 +434,25 @@ class HealthEvaluator {
          "docs/operations/membership.md.");
   }
 
+  void check_pairs() {
+    std::vector<std::string> names;
+    for (const auto& [id, bucket] : configuration_.buckets) {
+      if (highest_quorum(bucket).share == Share::kMajority && bucket.config.replication_n > 2)
+        names.push_back(bucket.config.name);
+    }
+    for (SiteId site = 0; site < SiteId(configuration_.sites.size()) && !names.empty(); ++site) {
+      if (configuration_.site_members(site).size() != 2) continue;
+      warn("members", "",
+           fmt::format("{} has two members, and tolerates no failure: requests to {} need both.",
+                       configuration_.has_several_sites() ? "Site " + configuration_.sites[site]
+                                                          : "The cluster",
+                       abbreviated_list(names)),
+           "Add a third member. Or accept stale reads and lost writes, with `vordb-cli bucket "
+           "update "
+           "NAME --consistency eventual`.");
+    }
+  }
+
   void check_sites() {
     if (!configuration_.has_several_sites()) return;
     list_site_links();
@@ -444,6 +465,7 @@ class HealthEvaluator {
                          link.from.site, link.from.lag_ms / 1000),
              "Check the network between them. Logs and tombstones grow until the site returns. If "
              "it is lost permanently, see docs/operations/sites.md.");
+        check_failover(link.site);
       } else if (link.from.lag_ms > kMaxLagMs) {
         warn("replicas", "",
              fmt::format("Site {} is {} s behind site {}.", link.site, link.from.lag_ms / 1000,
@@ -462,6 +484,28 @@ class HealthEvaluator {
           "Use three sites of similar size, or be ready to recover with `vordb-cli cluster force`; "
           "see docs/operations/sites.md.");
     }
+  }
+
+  // A failover is a configuration entry, which needs a majority of the voters of all sites (H11).
+  void check_failover(const std::string& site) {
+    std::vector<NodeNumber> reachable;
+    for (const MemberHealth& m : health_.members) {
+      const auto is_cut = [&](const SiteLinkHealth& link) {
+        return link.site == site && link.from.site == m.member.site && !link.from.is_reachable;
+      };
+      if (std::ranges::none_of(health_.site_links, is_cut)) reachable.push_back(m.member.node);
+    }
+    const auto is_fenced = [&](const auto& row) {
+      return configuration_.fenced_database(row.first);
+    };
+    if (cluster::has_acceptor_majority(configuration_, reachable) ||
+        std::ranges::none_of(configuration_.buckets, is_fenced))
+      return;
+    health_.problems.back().remedy += fmt::format(
+        " Site {} has no majority of the voters, so its consistent Redis databases are "
+        "served only while their home replicas run: do not restart its nodes. The level "
+        "eventual has no such limit.",
+        site);
   }
 
   bool is_stale_site(const std::string& site) const {
@@ -504,9 +548,8 @@ class HealthEvaluator {
       const QuorumChange& change = *bucket.change;
       warn(
           "replicas", "",
-          fmt::format("The quorums of the bucket {} are changing from W={}, R={} to W={}, R={}.",
-                      bucket.config.name, change.from.write, change.from.read, change.to.write,
-                      change.to.read),
+          fmt::format("The quorums of the bucket {} are changing from {} to {}.",
+                      bucket.config.name, to_string(change.from), to_string(change.to)),
           "The change completes once every member is running and has all earlier writes. To cancel "
           "it, set the old quorums with `vordb-cli bucket update`.");
     }
@@ -671,37 +714,37 @@ ClusterHealth evaluate_health(const HealthInput& input) {
 uint32_t count_unavailable_partitions(const Configuration& configuration, SiteId site,
                                       const std::function<bool(NodeNumber)>& is_available,
                                       std::vector<std::string>* buckets) {
-  // By replication factor. Buckets are grouped because there can be thousands.
-  struct Demand {
-    ptrdiff_t quorum = 0;
-    ptrdiff_t fewest_available = kMaxReplication;
+  // Buckets are grouped because there can be thousands.
+  using Demand = std::tuple<uint8_t, uint8_t, Share>;
+  const auto demand_of = [](const Bucket& bucket) {
+    return Demand(bucket.config.replication_n, highest_quorum(bucket).count,
+                  highest_quorum(bucket).share);
   };
-  std::map<uint8_t, Demand> demands;
+  std::map<Demand, bool> is_unmet;
   for (const auto& [id, bucket] : configuration.buckets) {
-    if (is_site_too_small(configuration, site, bucket)) continue;
-    ptrdiff_t& quorum = demands[bucket.config.replication_n].quorum;
-    quorum = std::max<ptrdiff_t>(quorum, highest_quorum(bucket.config));
+    if (!is_site_too_small(configuration, site, bucket)) is_unmet[demand_of(bucket)] = false;
   }
   uint32_t unavailable = 0;
   for (size_t partition = 0; partition < configuration.partitions.size(); ++partition) {
     bool lacks_quorum = false;
-    for (auto& [n, demand] : demands) {
+    for (auto& [demand, is_ever_unmet] : is_unmet) {
+      const auto [n, count, share] = demand;
+      const auto is_reached = [&](std::span<const NodeNumber> owners) {
+        return size_t(std::ranges::count_if(owners, is_available)) >=
+               Quorum(count, share).of(owners.size());
+      };
       const PlacementId placement{n, uint16_t(partition)};
-      ptrdiff_t available =
-          std::ranges::count_if(configuration.owners(placement, site), is_available);
       // During a move, a request needs a quorum of both owner sets (C13, C14).
-      if (const auto pending = configuration.next_owners(placement, site); !pending.empty())
-        available = std::min(available, std::ranges::count_if(pending, is_available));
-      demand.fewest_available = std::min(demand.fewest_available, available);
-      lacks_quorum |= available < demand.quorum;
+      const auto pending = configuration.next_owners(placement, site);
+      if (is_reached(configuration.owners(placement, site)) &&
+          (pending.empty() || is_reached(pending)))
+        continue;
+      lacks_quorum = is_ever_unmet = true;
     }
     unavailable += lacks_quorum;
   }
   for (const auto& [id, bucket] : configuration.buckets) {
-    const Demand& demand = demands[bucket.config.replication_n];
-    if (buckets && !is_site_too_small(configuration, site, bucket) &&
-        demand.fewest_available < highest_quorum(bucket.config))
-      buckets->push_back(bucket.config.name);
+    if (buckets && is_unmet[demand_of(bucket)]) buckets->push_back(bucket.config.name);
   }
   return unavailable;
 }
@@ -712,16 +755,16 @@ uint32_t count_homeless_partitions(const Configuration& configuration, SiteId si
   std::set<uint16_t> homeless;
   for (const auto& [id, bucket] : configuration.buckets) {
     if (!configuration.fenced_database(id)) continue;
-    const size_t read = bucket.config.read_quorum;
     bool is_affected = false;
     for (size_t partition = 0; partition < configuration.partitions.size(); ++partition) {
       const PlacementId placement{bucket.config.replication_n, uint16_t(partition)};
       const auto owners = configuration.owners(placement, site);
+      const size_t read = bucket.quorums().read.of(owners.size());
       // A quorum that exceeds the number of owners is a different problem, with another remedy.
       if (owners.size() < read) continue;
       if (is_available(configuration.home(placement, site).node) &&
           size_t(std::ranges::count_if(owners, is_available)) >=
-              std::max<size_t>(read, min_to_overlap(read, owners.size())))
+              failover_quorum(read, owners.size()))
         continue;
       homeless.insert(placement.partition);
       is_affected = true;

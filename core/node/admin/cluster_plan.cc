@@ -101,12 +101,12 @@ std::vector<std::string> describe_losses(const Configuration& configuration,
           "Keys in up to {} of {} partitions are lost, because they have no owner among {}.",
           missing, configuration.ring_size, name));
   } else if (request.change != Kind::kLeave) {
-    losses.push_back(
-        fmt::format("Writes that have reached only {}{} are lost, even if they were acknowledged.",
-                    request.change == Kind::kJoin ? "the existing member "
-                    : request.node_id.empty()     ? ""
-                                                  : "the member ",
-                    name));
+    losses.push_back(fmt::format(
+        "Writes that have reached only {}{} are lost. With W=1, they may have been acknowledged.",
+        request.change == Kind::kJoin ? "the existing member "
+        : request.node_id.empty()     ? ""
+                                      : "the member ",
+        name));
     if (plan.needs_accept_loss && !request.node_id.empty())
       losses.emplace_back(
           "So few replicas remain that writes acknowledged by a quorum may be lost too.");

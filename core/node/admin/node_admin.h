@@ -41,6 +41,7 @@ struct NodeStatus {
   std::string state = "running";
   bool is_serving = true;    // data requests are served; reported by /readyz
   bool is_draining = false;  // it still serves them, but /readyz reports that it is not ready
+  bool is_cut_off = false;   // likewise, with the state "cut_off": it lacks its default quorums
   std::string reason;        // why requests are not served
   bool is_isolated = false;  // serving, but no other member is reachable
   std::string node_id;

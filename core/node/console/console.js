@@ -307,10 +307,11 @@ async function pollBuckets() {
   show("nodes-usage", usage.nodes.map((node) =>
     `${node.node_id}: ${formatNumber(node.keys)} keys, ${formatBytes(node.disk_bytes)} on disk`).join(" · "));
   show("buckets", table(
-    ["Name", "Type", "N", "W", "R", "TTL", "Keys", "Size per copy"],
+    ["Name", "Type", "Level", "N", "W", "R", "TTL", "Keys", "Size per copy"],
     buckets.map((bucket) => [
       link(bucket.name, () => (bucket.type === "redis" ? openRedisBucket : openBucket)(bucket)),
       TYPE_NAMES[bucket.type] ?? bucket.type,
+      bucket.consistency ?? "–",
       bucket.replication_n,
       bucket.write_quorum,
       bucket.read_quorum,

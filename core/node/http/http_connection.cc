@@ -338,8 +338,10 @@ std::string changed_object(const HttpRoute& routed) {
   if (change.kind == ClusterChange::Kind::kBucket) {
     const BucketUpdate& update = change.bucket;
     std::string text = update.name;
-    if (update.write_quorum != 0) text += " write_quorum=" + std::to_string(update.write_quorum);
-    if (update.read_quorum != 0) text += " read_quorum=" + std::to_string(update.read_quorum);
+    if (const Quorum w(update.write_quorum, update.write_share); w != 0)
+      text += " write_quorum=" + to_string(w);
+    if (const Quorum r(update.read_quorum, update.read_share); r != 0)
+      text += " read_quorum=" + to_string(r);
     if (update.ttl_seconds) text += " ttl_seconds=" + std::to_string(*update.ttl_seconds);
     return text;
   }

@@ -23,12 +23,15 @@ HttpResponse error_response(const HttpEcho& echo, const ClientError& error) {
 }
 
 OrderedJson bucket_config_json(const BucketConfig& bucket) {
-  return {{"name", bucket.name},
-          {"type", to_string(bucket.type)},
-          {"ttl_seconds", bucket.ttl_seconds},
-          {"replication_n", bucket.replication_n},
-          {"write_quorum", bucket.write_quorum},
-          {"read_quorum", bucket.read_quorum}};
+  OrderedJson json = {{"name", bucket.name},
+                      {"type", to_string(bucket.type)},
+                      {"ttl_seconds", bucket.ttl_seconds},
+                      {"replication_n", bucket.replication_n},
+                      {"write_quorum", bucket.write_quorum},
+                      {"read_quorum", bucket.read_quorum}};
+  if (const Consistency* level = find_consistency(bucket.quorums()))
+    json["consistency"] = level->name;
+  return json;
 }
 
 HttpResponse ok_response(const HttpEcho& echo, const ClientReply& reply) {

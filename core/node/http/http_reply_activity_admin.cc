@@ -111,8 +111,8 @@ OrderedJson bucket_usage_json(const Bucket& bucket, const BucketShares& shares,
                       {"age_ms", age_ms},
                       {"nodes", std::move(nodes)}};
   if (bucket.change) {
-    json["pending"] = {{"write_quorum", bucket.change->to.write},
-                       {"read_quorum", bucket.change->to.read}};
+    json["pending"] = {{"write_quorum", bucket.change->to.write.of(bucket.config.replication_n)},
+                       {"read_quorum", bucket.change->to.read.of(bucket.config.replication_n)}};
   }
   return json;
 }

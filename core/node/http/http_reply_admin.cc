@@ -122,10 +122,10 @@ HttpResponse readiness_response(const NodeStatus& status, uint64_t max_lag_ms,
                                {"reason", "this node is " + std::to_string(other->lag_ms / 1000) +
                                               " s behind site " + other->site}});
   }
-  OrderedJson body = {
-      {"ready", status.is_serving}, {"status", status.state}, {"alone", status.is_isolated}};
-  if (!status.is_serving) body["reason"] = status.reason;
-  return json_response(status.is_serving ? 200 : 503, body);
+  const bool is_ready = status.is_serving && !status.is_cut_off;
+  OrderedJson body = {{"ready", is_ready}, {"status", status.state}, {"alone", status.is_isolated}};
+  if (!is_ready) body["reason"] = status.reason;
+  return json_response(is_ready ? 200 : 503, body);
 }
 
 HttpResponse to_http(const MembersInfo& info) {

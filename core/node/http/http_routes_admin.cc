@@ -303,23 +303,20 @@ HttpRoute route_update_bucket(const std::string& name, HttpRequest& request) {
     problem = parse_integer_field(fields, "ttl_seconds", 0, 3'153'600'000, update.ttl_seconds);
   if (!problem) problem = parse_accept_loss(fields, routed.change);
   if (problem) return bad_request(*problem);
+  update.write_quorum = uint8_t(w.value_or(0));
+  update.read_quorum = uint8_t(r.value_or(0));
   if (fields.find("consistency")) {
     const std::string* text = string_field(fields, "consistency");
     const Consistency* level = text ? find_consistency(*text) : nullptr;
     if (!level)
       return bad_request("consistency " + must_be_one_of(consistency_names()) +
                          (text ? not_value(*text) : ""));
-    if (w.value_or(level->write_quorum) != level->write_quorum ||
-        r.value_or(level->read_quorum) != level->read_quorum)
+    if (!try_apply_level(*level, update))
       return bad_request("consistency must agree with write_quorum and read_quorum");
-    w = level->write_quorum;
-    r = level->read_quorum;
-  }
-  if (!w && !r && !update.ttl_seconds)
+  } else if (!w && !r && !update.ttl_seconds) {
     return bad_request(
         "give at least one of write_quorum, read_quorum, consistency and ttl_seconds");
-  update.write_quorum = uint8_t(w.value_or(0));
-  update.read_quorum = uint8_t(r.value_or(0));
+  }
   return routed;
 }
 

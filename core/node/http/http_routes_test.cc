@@ -156,8 +156,7 @@ TEST_CASE("http routes: creating buckets") {
   CHECK(config.type == BucketType::kOrswot);
   CHECK(config.ttl_seconds == 60);
   CHECK(config.replication_n == 5);
-  CHECK(config.write_quorum == 2);
-  CHECK(config.read_quorum == 1);
+  CHECK(config.quorums() == BucketQuorums{kMajority, 1});
   CHECK(data(route_request("POST", "/buckets", R"({"name":"b"})")).config.type == BucketType::kLww);
   for (const char* fields : {R"("type":"lww")",
                              R"("name":"")",

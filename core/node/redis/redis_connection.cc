@@ -22,8 +22,6 @@ constexpr uint64_t kMaxHeldReplyBytes = 192u << 20;
 // one script in flight, and its further ones wait in its socket.
 constexpr size_t kMaxPipelinedScripts = 32;
 
-constexpr char kSlowLogThreshold[] = "slowlog-log-slower-than";
-
 // A web page can make a browser send an HTTP request whose body consists of inline commands.
 bool looks_like_http(std::string_view name) {
   return redis::matches_keyword(name, "post") || redis::matches_keyword(name, "host:");
@@ -87,6 +85,12 @@ std::function<void()> RedisConnection::make_waker() {
 }
 
 std::optional<ClientError> RedisConnection::log_in(const Credentials& credentials) {
+  // Clients recognize the message of Redis.
+  if (!login_.is_enabled()) {
+    return rejected(ErrorCode::kBadRequest,
+                    "AUTH <password> called without any password configured for the default user",
+                    "set admin_secret_file on the nodes, or omit the password");
+  }
   std::optional<ClientError> error = login_.log_in(credentials);
   if (error) shared_->metrics.on_login_failed(Protocol::kRedis);
   if (error && login_.has_failed_too_often()) close_when_done_ = true;
@@ -123,16 +127,12 @@ std::vector<redis::SlowRequest> RedisConnection::slow_log() const {
 
 // A negative threshold, which disables the slow log, corresponds to a huge unsigned one.
 std::map<std::string, std::string> RedisConnection::parameters() const {
-  std::map<std::string, std::string> all = server_state_.node->parameters();
-  all[kSlowLogThreshold] = std::to_string(int64_t(activity().slow_threshold_us()));
-  all["slowlog-max-len"] = std::to_string(NodeActivity::kSlowLogEntries);
-  return all;
+  return {{"slowlog-log-slower-than", std::to_string(int64_t(activity().slow_threshold_us()))},
+          {"slowlog-max-len", std::to_string(NodeActivity::kSlowLogEntries)}};
 }
 
-bool RedisConnection::set_parameter(const std::string& name, std::string_view value) {
-  if (name != kSlowLogThreshold) return server_state_.node->set_parameter(name, value);
-  activity().set_slow_threshold_us(uint64_t(redis::parse_integer(value).value_or(0)));
-  return true;
+void RedisConnection::set_slow_threshold_us(uint64_t threshold_us) {
+  activity().set_slow_threshold_us(threshold_us);
 }
 
 // ---- input ----

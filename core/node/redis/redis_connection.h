@@ -83,6 +83,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   }
   bool is_ready() const override { return shared_->backend.is_ready(); }
   bool fails_health_checks() const override;
+  uint64_t received_bytes() const override { return record_.received_bytes.get(); }
   bool have_blocking_pops_ended() const override { return activity().have_blocking_pops_ended(); }
   const Configuration& configuration() const override {
     return shared_->access.authenticator.configuration();
@@ -119,7 +120,7 @@ class RedisConnection final : public PipelinedConnection<RedisCommand>, redis::S
   std::vector<redis::SlowRequest> slow_log() const override;
   void reset_slow_log() override { activity().reset_slow_log(); }
   std::map<std::string, std::string> parameters() const override;
-  bool set_parameter(const std::string& name, std::string_view value) override;
+  void set_slow_threshold_us(uint64_t threshold_us) override;
 
   // Calls `work` with the time by which it should return, and charges it to the turn. If the turn's
   // budget is spent, resumes the connection later instead.

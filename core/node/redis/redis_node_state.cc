@@ -9,7 +9,6 @@ namespace vordb {
 
 namespace {
 
-constexpr size_t kMaxParameters = 256;
 constexpr size_t kMaxErrorCodes = 128;  // scripts can invent them
 
 std::vector<redis::ServerInfo::CommandStats> sum_commands(
@@ -109,18 +108,6 @@ std::vector<redis::ClientInfo> RedisNodeState::clients() const {
   all.reserve(clients_.size());
   for (const auto& [id, client] : clients_) all.push_back(client);
   return all;
-}
-
-std::map<std::string, std::string> RedisNodeState::parameters() const {
-  const std::lock_guard lock(mutex_);
-  return parameters_;
-}
-
-bool RedisNodeState::set_parameter(const std::string& name, std::string_view value) {
-  const std::lock_guard lock(mutex_);
-  if (parameters_.size() >= kMaxParameters && !parameters_.contains(name)) return false;
-  parameters_[name] = value;
-  return true;
 }
 
 }  // namespace vordb

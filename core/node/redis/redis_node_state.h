@@ -47,10 +47,6 @@ class RedisNodeState {
   void remove_client(uint64_t id);
   std::vector<redis::ClientInfo> clients() const;
 
-  std::map<std::string, std::string> parameters() const;
-  // Returns false if too many parameters are set.
-  bool set_parameter(const std::string& name, std::string_view value);
-
   void with_services(absl::FunctionRef<void(redis::NodeServices&)> use) {
     // A thread that works slice by slice would otherwise retake the lock before a waiter wakes up.
     std::unique_lock first_in_line(turnstile_);
@@ -76,7 +72,6 @@ class RedisNodeState {
 
   mutable std::mutex mutex_;
   std::map<uint64_t, redis::ClientInfo> clients_;
-  std::map<std::string, std::string> parameters_;
   std::list<std::vector<CommandCounters>> command_counters_;
   std::map<std::string, uint64_t> errors_;
   // The command rate is measured between calls of server_info() that are at least a second apart.

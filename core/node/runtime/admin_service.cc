@@ -112,7 +112,7 @@ NodeStats AdminService::stats(const std::vector<ShardSample>& samples) {
   if (own) stats.partitions_owned = partitions_of(*configuration, own->node);
   std::set<NodeNumber> available;
   const NodeStatus status = build_status(samples);
-  stats.is_ready = status.is_serving && !status.is_draining;
+  stats.is_ready = status.is_serving && !status.is_draining && !status.is_cut_off;
   if (own && status.is_serving) available.insert(own->node);
   for (const Member* member : other_members(*configuration)) {
     const LinkStats link = peers_.stats(member->address);
@@ -179,6 +179,8 @@ std::string AdminService::not_serving_reason(const std::string& state,
   }
   if (state == "starting") {
     const std::string names = absl::StrJoin(names_of(configuration, stats.awaited_members), ", ");
+    if (configuration.members.size() == 1)
+      return "listening for a cluster that expects a member at this address";
     return names.empty() ? "contacting the other members"
                          : "waiting for other members to acknowledge this node's startup: " + names;
   }
@@ -238,6 +240,13 @@ NodeStatus AdminService::build_status(const std::vector<ShardSample>& samples) c
   status.is_isolated = status.is_serving && first.is_isolated;
   if (!status.is_serving) status.reason = not_serving_reason(status.state, *configuration, first);
   status.num_vnodes = std::max(status.num_vnodes, vnodes);
+  status.is_cut_off = status.is_serving && first.is_cut_off;
+  if (status.is_cut_off) {
+    status.state = "cut_off";
+    status.reason =
+        "this node reaches too few members of its site for the default consistency level; start "
+        "them, or repair the network";
+  }
   status.is_draining = activity_.draining_since_us() != 0;
   if (status.is_draining && status.is_serving) {
     status.state = "draining";
@@ -590,6 +599,15 @@ void AdminService::await_bucket_update(const BucketUpdate& update, uint64_t dead
 }
 
 void AdminService::join_via_seed(ClusterChange change, AdminCallback<AdminOutcome> done) {
+  // A script may send the command at once, while a new node still listens for former peers (C37).
+  // That continues in the background if they have displaced it.
+  ShardLoop& first = *shards_.front();
+  const ServiceLevel service = first.stats().service;
+  const bool may_listen = system_.steady_us() < start_us_ + 2000 * options_.first_start_wait_ms;
+  if (first.configuration()->members.size() == 1 &&
+      (service == ServiceLevel::kStarting || (service == ServiceLevel::kDisplaced && may_listen)))
+    return first.loop().post_after(kMemberPollMs,
+                                   [this, change, done] { join_via_seed(change, done); });
   const std::optional<Seed> seed = parse_seed(change.node);
   if (!seed) return done({unreachable_error(change.node, "invalid address")});
   const std::string name = seed->name;

@@ -229,6 +229,7 @@ void ShardLoop::end_turn() {
     if (index_ == 0) shared_.platform.on_configuration(configuration, shard_.node());
     if (access_.authenticator.set_configuration(std::move(configuration))) close_revoked_clients();
   }
+  access_.authenticator.set_cut_off(shard_.is_cut_off());
   network_.flush();
   flush_deltas();
   runner_.after_turn();

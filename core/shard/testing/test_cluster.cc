@@ -48,6 +48,7 @@ void TestCluster::NodeEnv::reply_to_operator(ClusterChangeReply&& reply) {
 
 NodeOptions TestCluster::small_node_options(uint16_t shards) {
   NodeOptions options;
+  options.default_quorums = {1, 1};  // the tests choose other quorums by bucket
   options.ring_size = 8;
   options.column_families = 4;
   options.shards = shards;

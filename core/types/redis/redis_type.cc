@@ -200,7 +200,8 @@ class RedisType final : public DataType {
       return malformed_error();
     // The size limits apply to the arguments, which in the binary protocol may name another key.
     const std::string_view key = redis::client_key(request.key);
-    if (key.size() > kMaxCollectionKeyBytes && !program.adds_members_only_to(key))
+    if (key.size() > kMaxCollectionKeyBytes && !request.restores_long_key &&
+        !program.adds_members_only_to(key))
       return malformed_error();
     return std::nullopt;
   }

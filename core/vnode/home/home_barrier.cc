@@ -71,13 +71,13 @@ std::optional<ClientError> HomeBarrier::check_fenced(const Bucket& database) {
   if (!is_home()) return home_not_ready();
   if (state_.phase_ == HomeState::Phase::kIdle) begin(/*is_planned=*/true);
   HomeState::Fence& fence = state_.fence_;
-  const size_t read = database.config.read_quorum;
-  const size_t quorum = std::max(read, min_to_overlap(read, vnode.roles.owners.size()));
+  const Quorum read = database.quorums().read;
+  const size_t quorum = failover_quorum(read.of(vnode.id.n), vnode.id.n);
   if (fence.has_passed || quorum <= fence.passed_quorum) return std::nullopt;
   const auto is_reached = [&](const std::vector<NodeNumber>& owners) {
     return size_t(std::ranges::count_if(owners, [&](NodeNumber node) {
              return node == vnode.self.node || contains(fence.covered, node);
-           })) >= std::min(quorum, owners.size());
+           })) >= std::min(failover_quorum(read.of(owners.size()), owners.size()), owners.size());
   };
   if (!vnode.roles.home.is_failover() || !(vnode.roles.peers.empty() || has_full_copy()))
     return home_not_ready();

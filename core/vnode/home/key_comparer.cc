@@ -67,8 +67,8 @@ uint64_t KeyComparer::begin(const KeyMutation& mutation) {
 template <typename Request, typename Plan>
 uint64_t KeyComparer::begin(const Request& request, const Plan& plan) {
   const Bucket* bucket = turn.configuration.bucket(request.bucket);
-  const bool asks_peers =
-      request.quorums.read >= 2 || (request.quorums.wants_all && vnode.roles.site_receivers > 0);
+  const bool asks_peers = request.quorums.read.of(vnode.roles.owners.size()) >= 2 ||
+                          (request.quorums.wants_all && vnode.roles.site_receivers > 0);
   if (!asks_peers || !bucket || !type_of(bucket).accepts(request.operation) ||
       turn.env.knobs.vnode.comparison_wait_us == 0)
     return 0;
@@ -106,12 +106,12 @@ uint64_t KeyComparer::begin_latched(KeyTask& task) {
   return state_.last_id_;
 }
 
-KeyComparer::Comparison& KeyComparer::add(KeyTask&& task, uint8_t quorum) {
+KeyComparer::Comparison& KeyComparer::add(KeyTask&& task, Quorum quorum) {
   if (state_.last_id_ == 0) state_.last_id_ = new_session_id() / 2;
   action_of(task).id = ++state_.last_id_;
   Comparison& comparison = state_.comparisons_[state_.last_id_];
   comparison.task = std::move(task);
-  comparison.quorum = quorum;
+  comparison.quorum = uint8_t(quorum.of(vnode.roles.owners.size()));
   comparison.since_us = turn.env.clock.monotonic_us();
   return comparison;
 }

@@ -110,7 +110,7 @@ class KeyComparer : Component {
 
   template <typename Request, typename Plan>
   uint64_t begin(const Request& request, const Plan& plan);
-  Comparison& add(KeyTask&& task, uint8_t quorum);
+  Comparison& add(KeyTask&& task, Quorum quorum);
   void begin_round(Comparison& comparison);
   // Returns false if this owner must abstain.
   bool plan_copy(KeyTask& task);

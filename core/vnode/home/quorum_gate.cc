@@ -11,7 +11,7 @@ namespace vordb::vnode {
 
 namespace {
 
-constexpr uint8_t kAllOwners = UINT8_MAX;  // the queue for OwnerQuorums::wants_all
+constexpr uint8_t kWantsAllQueue = UINT8_MAX;  // the queue for OwnerQuorums::wants_all
 constexpr uint64_t kFirstGateRetryUs = 100'000;
 constexpr size_t kMaxHeldProbes = 16;
 // A busy owner's durable HLC bound is further ahead than this, so a grant needs no commit. A
@@ -22,10 +22,6 @@ constexpr uint64_t kLongGrantsUs = 10'000'000;
 
 bool is_mutation(const GatedRequest& request) {
   return std::holds_alternative<Box<KeyTask>>(request);
-}
-
-uint8_t cover_queue(const OwnerQuorums& quorums) {
-  return quorums.wants_all ? kAllOwners : quorums.read;
 }
 
 // Removes the items at the front of each queue for which `take` returns true.
@@ -52,12 +48,16 @@ OwnerQuorums& quorums_of(GatedRequest& request) {
 
 }  // namespace
 
+uint8_t QuorumGate::cover_queue(const OwnerQuorums& quorums) const {
+  return quorums.wants_all ? kWantsAllQueue : size_of(quorums.read);
+}
+
 template <typename Counts>
-bool QuorumGate::has_quorum(uint8_t size, const Counts& counts) const {
+bool QuorumGate::has_quorum(Quorum quorum, const Counts& counts) const {
   const auto is_reached = [&](const std::vector<NodeNumber>& owners) {
     return std::ranges::count_if(owners, [&](NodeNumber node) {
              return turn.configuration.is_member(node) && (node == vnode.self.node || counts(node));
-           }) >= size;
+           }) >= ptrdiff_t(quorum.of(owners.size()));
   };
   return is_reached(vnode.roles.owners) &&
          (vnode.roles.next_owners.empty() || is_reached(vnode.roles.next_owners));
@@ -73,13 +73,14 @@ bool QuorumGate::has_responded(NodeNumber node, uint64_t GateState::Peer::* roun
 
 // Another owner may reach more of them.
 std::optional<ClientError> QuorumGate::check(const OwnerQuorums& quorums, bool is_write) const {
-  const uint8_t size = std::max(quorums.read, is_write ? quorums.write : uint8_t{0});
-  if (size <= 1 || has_quorum(size, [&](NodeNumber node) { return turn.is_available(node); }))
+  const Quorum needed = is_write ? joint(quorums.read, quorums.write) : quorums.read;
+  if (!needed.exceeds_one() ||
+      has_quorum(needed, [&](NodeNumber node) { return turn.is_available(node); }))
     return std::nullopt;
   ClientError error =
       rejected(ErrorCode::kUnavailable,
-               size == quorums.read ? "too few replicas are reachable for the read quorum"
-                                    : "too few replicas are reachable for the write quorum",
+               needed == quorums.read ? "too few replicas are reachable for the read quorum"
+                                      : "too few replicas are reachable for the write quorum",
                "retry");
   error.problem = ReplicaProblem::kStale;
   return error;
@@ -134,8 +135,8 @@ GateState::Wait QuorumGate::begin_wait(BucketId bucket, OwnerQuorums quorums) {
 void QuorumGate::raise_quorums(Wait& wait) const {
   const Bucket* bucket = turn.configuration.bucket(wait.bucket);
   if (!bucket || wait.quorums.write == 0) return;
-  wait.quorums.read = std::max(wait.quorums.read, bucket->config.read_quorum);
-  wait.quorums.write = std::max(wait.quorums.write, bucket->config.write_quorum);
+  wait.quorums.read = joint(wait.quorums.read, bucket->quorums().read);
+  wait.quorums.write = joint(wait.quorums.write, bucket->quorums().write);
 }
 
 void QuorumGate::request_round(bool wants_clocks) {
@@ -171,14 +172,14 @@ void QuorumGate::send_reply(DelayedReply&& reply) {
   if (try_withhold(reply.partition_version, reply.envelope)) return;
   Wait wait = begin_wait(reply.bucket, {.write = reply.write_quorum});
   wait.executed_version = reply.partition_version;
-  const uint8_t size = wait.quorums.write;
+  const uint8_t size = size_of(wait.quorums.write);
   state_.required_ms_ = std::max(state_.required_ms_, reply.expiry_ms);
   // Unless something has changed since, the latest round serves this reply too.
   const bool is_probed = size <= state_.probe_quorum_ &&
                          state_.required_ms_ == state_.probe_.required_ms &&
                          state_.probe_.clock.covers(unsettled_dots(state_.probe_quorum_));
   if (is_probed) --wait.round;
-  if (has_quorum(size, [&](NodeNumber node) {
+  if (has_quorum(wait.quorums.write, [&](NodeNumber node) {
         return has_responded(node, &GateState::Peer::confirmed_round, wait);
       }))
     return turn.outbox.push_back(std::move(reply.envelope));
@@ -273,7 +274,7 @@ crdt::VnodeClock QuorumGate::site_clock() const {
 
 crdt::VnodeClock QuorumGate::unsettled_dots(uint8_t quorum) const {
   crdt::VnodeClock settled(vnode.log.trimmed_through());
-  const size_t index = std::max<size_t>(quorum, 2) - 2;
+  const size_t index = std::max<size_t>(quorum, 1) - 1;
   if (index < state_.settled_dots_.size())
     settled.join(crdt::VnodeClock(state_.settled_dots_[index]));
   return site_clock().without(settled);
@@ -282,8 +283,8 @@ crdt::VnodeClock QuorumGate::unsettled_dots(uint8_t quorum) const {
 // A handoff preserves only what W owners had before the move began (C19).
 void QuorumGate::update_settled_dots() {
   const std::vector<NodeNumber>& owners = vnode.roles.owners;
-  if (!vnode.roles.next_owners.empty() || owners.size() < 2) return;
-  state_.settled_dots_.resize(owners.size() - 1);
+  if (!vnode.roles.next_owners.empty()) return;
+  state_.settled_dots_.resize(owners.size());
   for (const crdt::VnodeClock::Replica& replica : vnode.durable.clock.replicas()) {
     std::vector<uint64_t> bases;
     for (const NodeNumber owner : owners) {
@@ -293,8 +294,8 @@ void QuorumGate::update_settled_dots() {
         bases.push_back(view->clock.base_of(replica.id));
     }
     std::ranges::sort(bases, std::greater());
-    for (size_t i = 1; i < bases.size() && bases[i] != 0; ++i)
-      state_.settled_dots_[i - 1].raise({replica.id, bases[i]});
+    for (size_t i = 0; i < bases.size() && bases[i] != 0; ++i)
+      state_.settled_dots_[i].raise({replica.id, bases[i]});
   }
 }
 
@@ -317,8 +318,8 @@ void QuorumGate::restart() {
       }
     }
   };
-  requeue(state_.requests_, cover_queue);
-  requeue(state_.replies_, [](const OwnerQuorums& quorums) { return quorums.write; });
+  requeue(state_.requests_, [&](const OwnerQuorums& quorums) { return cover_queue(quorums); });
+  requeue(state_.replies_, [&](const OwnerQuorums& quorums) { return size_of(quorums.write); });
   request_round(/*wants_clocks=*/true);
 }
 
@@ -327,7 +328,8 @@ void QuorumGate::flush() {
   if (!std::exchange(state_.is_round_due_, false) || !state_.needs_probes()) return;
   state_.probe_quorum_ = state_.replies_.empty() ? 0 : state_.replies_.rbegin()->first;
   for (const auto& [size, queue] : state_.requests_)
-    state_.probe_quorum_ = std::max(state_.probe_quorum_, queue.back().first.quorums.write);
+    state_.probe_quorum_ =
+        std::max(state_.probe_quorum_, size_of(queue.back().first.quorums.write));
   if (turn.env.clock.monotonic_us() >= state_.doubled_until_us_) state_.grant_doublings_ = 0;
   const uint64_t bound_ms =
       vnode.time.at(turn.env.clock.now()).ms() + (kGrantMs << state_.grant_doublings_);

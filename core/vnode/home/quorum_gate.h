@@ -80,7 +80,7 @@ class GateState {
   uint64_t required_ms_ = 0;  // the latest time at which a reply has shown an expiration
   uint64_t retry_us_ = 0;
   uint64_t retry_round_ = 0;  // the latest round that was sent because nothing progressed
-  // Element k has dots that k + 2 owners were known to have. A quorum of that size need not confirm
+  // Element k has dots that k + 1 owners were known to have. A quorum of that size need not confirm
   // them, so an owner that lacks older data still counts.
   std::vector<crdt::VersionVector> settled_dots_;
   std::vector<HomeProbe> held_probes_;  // those of other owners that this vnode cannot confirm yet
@@ -141,7 +141,10 @@ class QuorumGate : Component {
   void enqueue(const Wait& wait, GatedRequest&& request);
   void release_compared(std::vector<GatedRequest>& released);
   template <typename Counts>
-  bool has_quorum(uint8_t size, const Counts& counts) const;
+  bool has_quorum(Quorum quorum, const Counts& counts) const;
+  // The size of the quorum among the current owners.
+  uint8_t size_of(Quorum quorum) const { return uint8_t(quorum.of(vnode.roles.owners.size())); }
+  uint8_t cover_queue(const OwnerQuorums& quorums) const;
   bool has_responded(NodeNumber node, uint64_t GateState::Peer::* round, const Wait& wait) const;
   bool try_release(const Wait& wait, GatedRequest& request) const;
   bool is_granted(const OwnerQuorums& quorums, uint64_t time_ms) const;

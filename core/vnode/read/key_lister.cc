@@ -157,7 +157,7 @@ void KeyLister::scan(ListTask task, ReadResult* read_result) {
   reply.clock_hash = task.clock_hash;
   reply.scanned_bytes = task.scanned_bytes;
   const KeyList& list = task.list;
-  const uint8_t write_quorum = reply.error ? 0 : list.quorums.write;
+  const Quorum write_quorum = reply.error ? Quorum() : list.quorums.write;
   const uint64_t expiry_ms = reply.skipped_keys != 0 ? list.now_ms : 0;
   DelayedReply delayed{to_coordinator(vnode.self.node, list, std::move(reply)),
                        vnode.roles.partition_version, list.bucket, write_quorum, expiry_ms};

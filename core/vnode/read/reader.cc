@@ -100,8 +100,8 @@ bool Reader::try_admit(KeyRead& read, bool may_wait) {
     return reject(std::nullopt);
   if (vnode.is_corrupt()) return reject(corrupt_partition());
   if (turn.is_disk_stalled) return reject(disk_stalled());
-  if (read.quorums.is_disputed ||
-      ((!read.single_replica || read.quorums.read > 1) && vnode.is_disputed(read.bucket, read.key)))
+  if (read.quorums.is_disputed || ((!read.single_replica || read.quorums.read.exceeds_one()) &&
+                                   vnode.is_disputed(read.bucket, read.key)))
     return reject(disputed_copy());
   if (auto error = home_.check(read.home_role, read.bucket, read.partition_version))
     return reject(error);

@@ -34,7 +34,7 @@ struct Waiter {
   std::string causal_token;  // lets the client's later requests observe this mutation
   std::string result = {};   // the data type's response to the client (types::Edit::result)
   BucketId bucket = 0;
-  uint8_t write_quorum = 0;       // OwnerQuorums::write
+  Quorum write_quorum = 0;        // OwnerQuorums::write
   uint64_t executed_version = 0;  // MutateTask::executed_version
   bool is_repeated = false;       // see KeyMutationReply
   VORDB_FIELDS(Waiter, op, from, shard, partition_version, timestamp_ms, dot, causal_token, result,
@@ -90,8 +90,8 @@ struct DelayedReply {
   Envelope envelope;
   uint64_t partition_version = 0;  // the one under which the request was executed
   BucketId bucket = 0;
-  uint8_t write_quorum = 0;  // OwnerQuorums::write
-  uint64_t expiry_ms = 0;    // if the reply may show a recent expiration, the time of the reply
+  Quorum write_quorum = 0;  // OwnerQuorums::write
+  uint64_t expiry_ms = 0;   // if the reply may show a recent expiration, the time of the reply
   VORDB_FIELDS(DelayedReply, envelope, partition_version, bucket, write_quorum, expiry_ms)
 };
 

@@ -107,8 +107,8 @@ void SharedState::update_roles(const Configuration& configuration) {
 bool SharedState::has_all_renewals(const Bucket& bucket, Hlc expiry,
                                    const Configuration& configuration) const {
   const size_t owners = roles.owners.size();
-  const size_t w =
-      std::min<size_t>({bucket.established_quorums().write, bucket.target_quorums().write, owners});
+  const size_t w = std::min<size_t>({bucket.established_quorums().write.of(owners),
+                                     bucket.target_quorums().write.of(owners), owners});
   const auto is_covered = [&](NodeNumber owner) {
     if (owner == self.node) return true;
     const PeerView* view = peers.find_current(owner, peer_context(configuration));

@@ -137,7 +137,7 @@ TaskStatus Writer::write(KeyTask& task, TaskInput input) {
   charge_budget(edit.expanded_bytes +
                 (has_long_key(mutation) ? mutation.key.size() * edit.changes.size() : 0));
   // Comparison: the members that it has found on the disk must equal those of a read quorum (H12).
-  if (mutation.quorums.read > 1 && must_compare_ranges(task, edit)) {
+  if (mutation.quorums.read.of(vnode.roles.owners.size()) > 1 && must_compare_ranges(task, edit)) {
     gate_.await_comparison(std::move(task));
     return TaskStatus::kWaiting;
   }
@@ -216,7 +216,7 @@ bool Writer::try_admit(KeyTask& task) {
   if (const Bucket* fenced =
           mutation.quorums.write == 0 ? home_.fenced_database(mutation.bucket) : nullptr;
       fenced && !vnode.is_sole_owner())
-    mutation.quorums = {fenced->config.read_quorum, fenced->config.write_quorum};
+    mutation.quorums = {fenced->quorums().read, fenced->quorums().write};
   // Only the network duplicates messages, and `from` is 0 for a coordinator on this node.
   mutate.is_duplicate = mutation.from != 0 &&
                         !state_.requests_.try_record(mutation.from, mutation.shard, mutation.op);
@@ -332,8 +332,8 @@ void Writer::plan(KeyTask& task, const Bucket* bucket) {
                                        .may_hide_members = may_hide_members(mutation)});
   if (mutate.is_purging) plan.selection.purge_time = Hlc::from_ms(vnode.time.last().ms() + 1);
   loader.plan(task, std::move(plan));
-  if (mutation.quorums.read > 1 && !mutate.has_compared_ranges && mutate.dots.empty() &&
-      turn.env.knobs.vnode.comparison_wait_us != 0) {
+  if (mutation.quorums.read.of(vnode.roles.owners.size()) > 1 && !mutate.has_compared_ranges &&
+      mutate.dots.empty() && turn.env.knobs.vnode.comparison_wait_us != 0) {
     task.load.entries.recording =
         mutate.script ? EntryLoad::Recording::kAll : EntryLoad::Recording::kScans;
   }

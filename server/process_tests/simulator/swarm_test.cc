@@ -72,6 +72,7 @@ static void check_scenarios(uint64_t from, std::initializer_list<const char*> sc
 TEST_CASE("swarm: the cluster scenarios pass" * doctest::test_suite("long")) {
   check_scenarios(0, {"three-node-crashes", "partitions", "clocks-and-disks", "ttl-and-deletes",
                       "membership-churn", "buckets", "bootstrap", "users"});
+  check_scenarios(200, {"growth"});
 }
 
 TEST_CASE("swarm: the chaos scenarios pass" * doctest::test_suite("long")) {

@@ -10,6 +10,7 @@
 #include "core/coordinator/load/admission.h"
 #include "core/env/knobs.h"
 #include "core/types/redis/data/key_layout.h"
+#include "sim/checkers/expected_quorums.h"
 #include "sim/workload/loads/bucket_change_load.h"
 
 namespace vordb::sim {
@@ -97,19 +98,14 @@ RedisLoad::RedisLoad(const Scenario& scenario, FaultHost& host, Chooser& chooser
 
 // The databases are eventual, session, consistent and eventual.
 BucketConfig RedisLoad::config_of(size_t database) const {
-  const Consistency& level = kConsistencyLevels[database % kCheckedDatabases];
-  const uint8_t replicas = scenario_.node.replication_n;
-  const uint8_t limit = uint8_t(std::min<uint32_t>(replicas, scenario_.nodes.min_serving));
-  return {redis::database_name(int(database)),
-          BucketType::kRedis,
-          0,
-          replicas,
-          std::min(level.write_quorum, limit),
-          std::min(level.read_quorum, limit)};
+  BucketConfig config{redis::database_name(int(database)), BucketType::kRedis, 0,
+                      scenario_.node.replication_n};
+  config.set_quorums(kConsistencyLevels[database % kCheckedDatabases].quorums);
+  return config;
 }
 
 bool RedisLoad::tolerates_restart(const BucketConfig& config) const {
-  return std::max(config.write_quorum, config.read_quorum) <
+  return expected_quorums(config, scenario_.nodes.min_serving).highest() <
          std::min<uint32_t>(config.replication_n, scenario_.nodes.min_serving);
 }
 
@@ -145,7 +141,12 @@ void RedisLoad::change_quorums(const ChoiceStream& choices) {
   const BucketConfig level = config_of(choices.below(Decision::kBucket, kCheckedDatabases));
   ClusterChange change{ClusterChange::Kind::kBucket,
                        2 * BucketChangeLoad::kFirstRequestId + now_us_, "", /*accept_loss=*/true};
-  change.bucket = {redis::database_name(kChangingDatabase), level.write_quorum, level.read_quorum};
+  change.bucket = {redis::database_name(kChangingDatabase),
+                   level.write_quorum,
+                   level.read_quorum,
+                   {},
+                   level.write_share,
+                   level.read_share};
   node.change_cluster(change);
 }
 

@@ -420,7 +420,8 @@ constexpr Command kCommands[] = {
     {"role", 1, 0, kServer, kNoKeys, kHeader, nullptr, procedure::role, "",
      "Reports a primary without replicas, as every node accepts writes."},
     {"wait", 3, 0, kServer, kNoKeys, kHeader, nullptr, procedure::wait, "numreplicas timeout",
-     "Returns the database's write quorum minus 1, without waiting."},
+     "Waits until that many other replicas have the connection's writes, and returns their "
+     "number."},
     {"command", -1, 0, kServer, kNoKeys, kHeader, nullptr, procedure::command_info, "",
      "Describes all commands."},
     {"command|count", 2, 0, kServer, kNoKeys, kHeader, nullptr, procedure::command_count, "",
@@ -441,8 +442,8 @@ constexpr Command kCommands[] = {
      "pattern [pattern ...]", "Returns the parameters that match."},
     {"config|set", -4, Command::kAdmin, kServer, kNoKeys, kHeader, nullptr, procedure::config_set,
      "name value [name value ...]",
-     "Stores parameters on this node until it restarts. Only slowlog-log-slower-than has an "
-     "effect."},
+     "Sets slowlog-log-slower-than on this node. Other parameters accept only their current "
+     "value."},
     {"config|help", 2, 0, kServer, kNoKeys, kHeader, nullptr, procedure::help, "",
      "Lists the subcommands."},
     {"slowlog", -2, 0, kServer, kNoKeys, kHeader, nullptr, nullptr, "",
