@@ -346,7 +346,7 @@ paths:
     patch:
       operationId: updateBucket
       tags: [buckets]
-      summary: Change the quorums or the TTL of a bucket
+      summary: Change the consistency level, the quorums or the TTL of a bucket
       requestBody: { $ref: "#/components/requestBodies/BucketUpdate" }
       responses:
         "200": { $ref: "#/components/responses/Done" }
@@ -987,7 +987,7 @@ components:
     NodeState:
       type: string
       enum: [running, leaving, starting, founding, joining, left, quarantined, disk_stalled, copy, displaced,
-        site_incomplete, lagging, draining]
+        site_incomplete, cut_off, lagging, draining]
     Severity: { type: string, enum: [ok, warning, critical] }
     ValueBody:
       type: object
@@ -1173,8 +1173,12 @@ components:
         type: { type: string, enum: [lww, orswot, pn_counter, redis] }
         ttl_seconds: { type: integer, format: int64 }
         replication_n: { type: integer }
-        write_quorum: { type: integer }
-        read_quorum: { type: integer }
+        write_quorum: { type: integer, description: "The number for replication_n replicas." }
+        read_quorum: { type: integer, description: "The number for replication_n replicas." }
+        consistency:
+          type: string
+          enum: [eventual, session, consistent, paranoid]
+          description: Absent if the quorums are not those of a level.
     BucketCreated:
       type: object
       required: [ok, bucket]
