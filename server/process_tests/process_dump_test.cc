@@ -144,7 +144,7 @@ TEST_CASE("dump: all types, expiration times and settings survive a move to a sm
   const ProgramResult replaced =
       run(target.node(), target.load(dump) + " --quorums 1,1,2 --replace --yes");
   REQUIRE_MESSAGE(replaced.exit_status == 0, replaced.err);
-  CHECK(has_substring(replaced.err, "__default_lww__ keeps its settings (no TTL, N=3, W=1, R=1)"));
+  CHECK(has_substring(replaced.err, "__default_lww__ keeps its settings (no TTL, N=3, eventual)"));
   CHECK(contents_of(target.node()) == records_of(lines));
 }
 
