@@ -214,11 +214,9 @@ void Writer::start(AdmittedRequest&& request, const Bucket& bucket) {
     return;
   }
   pending.quorum = plan_mutation(std::move(mutation), bucket, w, read_first, turn);
-  if (r != 0) {
-    const Quorum needed = read_first ? pending.quorum->responses_needed : r;
-    if (std::optional<ClientError> error = check_replica_count(needed, pending.quorum->sets, turn))
-      return reject(request, *std::move(error));
-  }
+  const Quorum needed = read_first ? pending.quorum->responses_needed : r;
+  if (std::optional<ClientError> error = check_replica_count(needed, pending.quorum->sets, turn))
+    return reject(request, *std::move(error));
   write(shared.requests.insert(std::move(pending)), WriteStep::kChooseOwner);
 }
 
