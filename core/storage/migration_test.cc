@@ -35,6 +35,7 @@ TEST_CASE("migration: the index rows of format 6 get their current names, also a
     std::vector<std::string> rows;
     const ReadResult result =
         disk.read_at_start({family, table, vnode::table_end(id, vnode::Table::kEntryDots), 100});
+    rows.reserve(result.records.size());
     for (const Record& record : result.records) rows.push_back(record.key);
     CHECK(rows == expected);
   }
